@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/sqlc-dev/oliphant/ast"
@@ -16,11 +17,14 @@ import (
 type block struct {
 	*Catalog
 	parent *block
-	ctes   map[string]*rel.View
+	ctes   map[string]*cte
 	scope
 	node     *rel.Node          // the rows so far
 	ordering rel.Ordering       // of these
 	targets  []connector.Column // of INSERT, which give VALUES its types
+
+	variables map[expr.ID]*expr.Expr // the values of the columns, in the outermost block of a function
+	phrases   []phrase
 
 	// The expression that is being bound.
 	clause string
@@ -75,7 +79,7 @@ type deferred struct {
 
 func (c *Catalog) block(parent *block) *block {
 	return &block{
-		Catalog: c, parent: parent, ctes: map[string]*rel.View{}, windows: map[string]*ast.WindowDef{},
+		Catalog: c, parent: parent, ctes: map[string]*cte{}, windows: map[string]*ast.WindowDef{},
 		isTest: map[*ast.SubLink]bool{},
 	}
 }
@@ -140,12 +144,15 @@ func (b *block) hook(n *ast.Node) *expr.Expr {
 	}
 	switch f := n.GetFuncCall(); {
 	case n.GetColumnRef() != nil:
-		return b.resolve(n.GetColumnRef())
-	case n.GetParamRef().GetNumber() > 0 && b.clause == functionBody && int(n.GetParamRef().Number) <= len(b.columns):
-		return b.columns[n.GetParamRef().Number-1].Expr
+		return b.current(b.resolve(n.GetColumnRef()))
+	case n.GetParamRef() != nil:
+		return b.numbered(n.GetParamRef())
 	case n.GetSubLink() != nil:
 		allow(subqueries, "a subquery")
-		return b.subquery(n.GetSubLink())
+		return b.remember(n, b.subquery(n.GetSubLink()))
+	case isRowComparison(n.GetAExpr()):
+		allow(subqueries, "a subquery")
+		return b.remember(n, b.rowComparison(n.GetAExpr()))
 	case n.GetGroupingSet() != nil || n.GetGroupingFunc() != nil:
 		fault.Refuse(b.at(n), "GROUPING SETS, ROLLUP or CUBE", "combine a query for each grouping with UNION ALL")
 	case n.GetSqlvalueFunction() != nil:
@@ -157,16 +164,18 @@ func (b *block) hook(n *ast.Node) *expr.Expr {
 		allow(windowCalls, "a window function")
 		return b.over(f)
 	case b.Funcs[funcName(f)].Call != nil:
-	case b.functions[funcName(f)] != nil:
-		return b.inline(b.functions[funcName(f)], f)
+	case b.isDefined(f):
+		return b.inline(n)
 	case isClockCall(f):
 		return b.clockCall(f)
 	case isAggregate(funcName(f)):
-		allow(aggregates, "an aggregate")
-		return b.aggregate(f)
+		return b.placedAggregate(n)
 	case expr.IsSet(funcName(f)):
+		if e := b.recall(n); e != nil && slices.Contains([]string{"GROUP BY", "ORDER BY", "DISTINCT ON"}, b.clause) {
+			return e
+		}
 		allow(setCalls, "a set-returning function")
-		return b.setCall(f)
+		return b.remember(n, b.setCall(f))
 	case timeFuncs[funcName(f)] != "":
 		fault.Throw(b.at(n), "%s belongs in FROM; write %s", funcName(f), timeFuncs[funcName(f)])
 	case isRank(funcName(f)) || isOffset(funcName(f)):

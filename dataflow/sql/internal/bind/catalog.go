@@ -40,7 +40,7 @@ type Catalog struct {
 
 	tables    map[string]*table
 	views     map[string]*rel.View
-	functions map[string]*function
+	functions map[string][]*function
 	types     expr.Types
 	inlined   int // parts of their bodies, in all calls
 	lastID    expr.ID
@@ -60,7 +60,7 @@ type Catalog struct {
 func NewCatalog() *Catalog {
 	return &Catalog{
 		Funcs: map[string]expr.Func{}, Zone: time.UTC, tables: map[string]*table{}, views: map[string]*rel.View{},
-		functions: map[string]*function{}, Planner: 1, schemas: map[string]string{},
+		functions: map[string][]*function{}, Planner: 1, schemas: map[string]string{},
 	}
 }
 

@@ -1,43 +1,30 @@
 package bind
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
-	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
 )
 
-// refuseFree throws an error if a tree reads a column of an outer query.
-func refuseFree(n *rel.Node) {
-	if free := n.Free(); free != nil {
-		fault.Refuse(cmp.Or(free[0].At, n.At), "a column of an outer query in this place",
-			"use it only in the WHERE of the next subquery, or write a join")
-	}
-}
-
-// decorrelate takes the conditions on outer columns out of a subquery.
-func (c *Catalog) decorrelate(n *rel.Node) (*rel.Node, []*expr.Expr) {
-	n, cond := c.lift(n, rel.ColumnsOf(n.Free()...), true)
-	refuseFree(n)
-	return n, cond
+// decorrelate takes the conditions on outer columns out of a subquery, and reports whether it then reads none.
+// Otherwise the subquery needs a dependent join.
+func (c *Catalog) decorrelate(n *rel.Node) (_ *rel.Node, cond []*expr.Expr, ok bool) {
+	n, cond = c.lift(n, rel.ColumnsOf(n.Free()...), true)
+	return n, cond, n.Free() == nil
 }
 
 // lift returns a tree without the conditions on outer columns that can be applied after it, and those conditions. An
 // aggregate without keys loses its row for no input by that, so only the root may be one.
 func (c *Catalog) lift(n *rel.Node, outer rel.Columns, isRoot bool) (_ *rel.Node, cond []*expr.Expr) {
+	original := n
 	n = n.On(slices.Clone(n.In)...)
-	passes := 0 // inputs
-	switch n.Kind {
-	case rel.Filter, rel.Map, rel.Expand, rel.Cross, rel.Top:
-		passes = len(n.In)
-	case rel.Join:
-		passes = map[rel.JoinKind]int{rel.Inner: 2, rel.Left: 1, rel.Mark: 1}[n.Join]
-	case rel.Group:
-		if isRoot || n.Exprs != nil {
-			passes = 1
-		}
+	passes := filterable(n)
+	switch {
+	case isDependent(n): // its domain would have the rows that the conditions remove
+		passes = 0
+	case n.Kind == rel.Top, n.Kind == rel.Group && (isRoot || n.Exprs != nil):
+		passes = 1
 	}
 	for i := range passes {
 		var lifted []*expr.Expr
@@ -54,9 +41,7 @@ func (c *Catalog) lift(n *rel.Node, outer rel.Columns, isRoot bool) (_ *rel.Node
 			switch value, key := rel.Equality(e, outer); {
 			case outer.Cover(e):
 			case key == nil:
-				fault.Refuse(e.At,
-					"a condition on an outer query that is no equality, under an aggregate or LIMIT or in a "+
-						"scalar subquery,", "write a join with GROUP BY")
+				return original, nil
 			case n.Kind == rel.Top:
 				n.Exprs = append(slices.Clip(n.Exprs), key)
 			default:
@@ -92,20 +77,34 @@ func (c *Catalog) single(rows, n *rel.Node) (_ *rel.Node, cond []*expr.Expr) {
 			return localAggregate(n.In[0], call)
 		})...), nil
 	}
-	g, on := c.decorrelate(n)
+	g, on, ok := c.decorrelate(n)
+	if !ok {
+		g = n.On(n.In...)
+		c.addKey(g, rel.True) // which saves the join that would make the empty groups
+		return c.orEmptyGroup(dependent(rel.Left, rows, g, nil)), nil
+	}
 	rows = &rel.Node{Kind: rel.Join, Join: rel.Inner, At: n.At, In: []*rel.Node{rows, g}, Cond: on}
 	if on == nil {
 		return rows, nil
 	}
-	rows.Join, g.New = rel.Left, slices.Clone(g.New)
+	rows.Join = rel.Left
+	return c.orEmptyGroup(rows), nil
+}
+
+// orEmptyGroup returns a left join with a Group, in which a row without a match has the aggregates of no rows. It
+// changes the Group.
+func (c *Catalog) orEmptyGroup(join *rel.Node) *rel.Node {
+	rows, g := join, join.In[1]
+	results := g.New[len(g.Exprs):]
+	g.New = slices.Clone(g.New)
 	for i, call := range g.Calls {
-		if call.Name == "count" { // of no rows
-			found := c.column(bigintType, n.At)
+		if call.Name == "count" || call.Name == "regr_count" {
+			found := c.column(bigintType, g.At)
 			g.New[len(g.Exprs)+i] = found
-			rows = rows.With(n.New[i:i+1], c.x.Call(expr.OpCoalesce, n.At, found, integer(0)))
+			rows = rows.With(results[i:i+1], c.x.Call(expr.OpCoalesce, g.At, found, integer(0)))
 		}
 	}
-	return rows, nil
+	return rows
 }
 
 // lateral returns an inner or left join whose right side reads columns of the left. An inner one has no condition.
@@ -123,11 +122,32 @@ func (c *Catalog) lateral(kind rel.JoinKind, left, right *rel.Node, on []*expr.E
 		if n, cond := c.single(left, right); kind == rel.Inner || cond == nil && on == nil {
 			return n.Where(cond...)
 		}
-		fallthrough
+		return dependent(kind, left, right, on)
 	case right.IsConstant():
-		fault.Refuse(right.At, "this LEFT JOIN LATERAL with a condition",
-			"write ON true and no WHERE, and test the condition with CASE")
+		return dependent(kind, left, right, on)
 	}
-	n, cond := c.decorrelate(right)
-	return (&rel.Node{Kind: rel.Join, Join: kind, At: right.At, Cond: append(cond, on...)}).On(left, n)
+	if n, cond, ok := c.decorrelate(right); ok {
+		return (&rel.Node{Kind: rel.Join, Join: kind, At: right.At, Cond: append(cond, on...)}).On(left, n)
+	}
+	if kind == rel.Inner && isGraftable(right, rel.Filter, rel.Map, rel.Expand, rel.Join) {
+		return grafted(right, left)
+	}
+	return dependent(kind, left, right, on)
+}
+
+// isGraftable reports whether a tree applies operators of some kinds to one empty row, and could apply them to each of
+// the outer rows instead.
+func isGraftable(n *rel.Node, kinds ...rel.Kind) bool {
+	if n.Kind == rel.Join && (n.Join == rel.Full || !isDependent(n) && n.In[1].Free() != nil) {
+		return false
+	}
+	return n.Kind == rel.Unit || slices.Contains(kinds, n.Kind) && isGraftable(n.In[0], kinds...)
+}
+
+// grafted returns the operators of a graftable tree on other rows.
+func grafted(n, rows *rel.Node) *rel.Node {
+	if n.Kind == rel.Unit {
+		return rows
+	}
+	return n.On(append([]*rel.Node{grafted(n.In[0], rows)}, n.In[1:]...)...)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/sqlc-dev/oliphant/ast"
 
@@ -114,8 +113,8 @@ func (b *block) itemOf(q rel.Query, name string, a *ast.Alias) item {
 // relation returns the rows of the query of WITH, the view or the table with a name.
 func (b *block) relation(name string, at fault.Pos) rel.Query {
 	for o := b; o != nil; o = o.parent {
-		if v := o.ctes[name]; v != nil {
-			return b.refer(v, at)
+		if w := o.ctes[name]; w != nil {
+			return b.refer(o.viewOf(w, at), at)
 		}
 	}
 	if v := b.views[name]; v != nil {
@@ -131,41 +130,17 @@ func (b *block) relation(name string, at fault.Pos) rel.Query {
 	return b.scan(b.tables[name], at)
 }
 
-// callOf returns the call of a function in FROM, or nil.
-func callOf(r *ast.RangeFunction) *ast.FuncCall {
-	if len(r.GetFunctions()) != 1 || r.Coldeflist != nil {
-		return nil
+// asOfIn returns the call of as_of on the right of a join, or nil.
+func asOfIn(j *ast.JoinExpr) *ast.FuncCall {
+	if f := callOf(j.Rarg.GetRangeFunction()); f != nil && funcName(f) == "as_of" {
+		return f
 	}
-	return r.Functions[0].GetList().Items[0].GetFuncCall()
-}
-
-func (b *block) function(r *ast.RangeFunction, before scope) item {
-	f := callOf(r)
-	if f != nil && timeFuncs[funcName(f)] != "" && !r.Ordinality {
-		return b.timeFunction(f, r.Alias)
-	}
-	if f == nil || !expr.IsSet(funcName(f)) {
-		fault.Refuse(b.at(r), "this function in FROM", "use one that returns a set, such as unnest, or one of: "+
-			strings.Join(slices.Sorted(maps.Keys(timeFuncs)), ", "))
-	}
-	n := b.expand(b.seeing(before).set(f, 0), b.at(f))
-	q := rel.Query{Node: n, Names: apply(n.Set.Columns, func(name string) string {
-		return cmp.Or(name, r.Alias.GetAliasname(), funcName(f))
-	})}
-	if r.Ordinality {
-		q.Names = append(q.Names, "ordinality")
-	}
-	q.Exprs = n.New[:len(q.Names)]
-	it := b.itemOf(q, funcName(f), r.Alias)
-	if len(q.Exprs) == 1 {
-		it.aliases[0].value = q.Exprs[0]
-	}
-	return it
+	return nil
 }
 
 func (b *block) join(j *ast.JoinExpr, before scope) item {
 	left, at := b.item(j.Larg, before), b.at(j.Rarg)
-	if f := callOf(j.Rarg.GetRangeFunction()); f != nil && funcName(f) == "as_of" {
+	if f := asOfIn(j); f != nil {
 		it := b.asOf(j, left, f)
 		it.ordering = left.ordering
 		return it
@@ -184,15 +159,17 @@ func (b *block) join(j *ast.JoinExpr, before scope) item {
 	}
 
 	on, cond := b.joinCondition(j, left, right)
+	isLateral := func(left, right *rel.Node) bool { return slices.ContainsFunc(right.Free(), left.Columns().Touch) }
+	if (n.Join == rel.Full || n.In[0] != left.node) && isLateral(left.node, right.node) {
+		fault.Throw(at, "a RIGHT or FULL JOIN cannot be lateral; use JOIN or LEFT JOIN")
+	}
 	if n.Join != rel.Inner {
 		n.Cond, cond = cond, nil
+		on.attachToSides(n)
 	}
 	on.node = n
-	if slices.ContainsFunc(right.node.Free(), left.node.Columns().Touch) {
-		if n.Join == rel.Full || n.In[0] != left.node {
-			fault.Throw(at, "a RIGHT or FULL JOIN cannot be lateral; use JOIN or LEFT JOIN")
-		}
-		on.node = b.lateral(n.Join, left.node, right.node, n.Cond)
+	if isLateral(n.In[0], n.In[1]) {
+		on.node = b.lateral(n.Join, n.In[0], n.In[1], n.Cond)
 	}
 	on.where(cond)
 	it := b.merged(j, on.node, left, right)
@@ -216,10 +193,10 @@ func shared(j *ast.JoinExpr, left, right item) []string {
 func (b *block) joinCondition(j *ast.JoinExpr, left, right item) (on *block, cond []*expr.Expr) {
 	at := b.at(j.Rarg)
 	on = b.seeing(left.and(right.scope, at))
-	if j.Jointype == ast.JoinType_JOIN_INNER {
+	if j.Jointype == ast.JoinType_JOIN_INNER || asOfIn(j) == nil {
 		cond = on.condition(j.Quals, "ON", subqueries)
 	} else {
-		cond = on.condition(j.Quals, "the ON of an outer join", 0)
+		cond = on.condition(j.Quals, "the ON of LEFT JOIN as_of", 0)
 	}
 	for _, name := range shared(j, left, right) {
 		l, r := pick(left.columns, name, at), pick(right.columns, name, at)

@@ -1,104 +1,238 @@
 package bind
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/sqlc-dev/oliphant/ast"
 
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
-	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr/builtin"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
 )
 
-// A function is an expression with parameters. A call is a copy of it, so stored state follows changes of the body.
+// A function is one that a script defines. A call is a copy of its body, so stored state follows changes of that. The
+// definition is first read by a call, so a function that nothing calls may have any form.
 type function struct {
+	*ast.CreateFunctionStmt
+	name            string
+	at              fault.Pos
+	inputs, outputs []*ast.FunctionParameter
+
+	body       []statement
+	expression *instance // of all calls, if the body is a plain expression of fixed types
+	isActive   bool      // the body is being bound
+}
+
+// An instance is a bound body: a value on a relation of one row, which has the joins of its subqueries.
+type instance struct {
 	params []*expr.Expr
-	body   *expr.Expr
+	node   *rel.Node
+	value  *expr.Expr
 }
 
 const (
-	functionBody = "the body of a function"
-	functionForm = "write CREATE FUNCTION name(parameter type, ...) RETURNS type RETURN expression"
+	functionForm = "write the function as one SELECT with LANGUAGE sql"
 	maxInlined   = 200_000 // parts of expressions, in all calls
 )
 
 func (c *Catalog) createFunction(s *ast.CreateFunctionStmt) {
-	name, b, f := strings.Join(names(s.Funcname), "."), c.block(nil), &function{}
-	if c.functions[name] != nil || builtin.All()[name] != nil || isAggregate(name) {
-		fault.Throw(c.start, "there is a function %s already; choose another name", name)
+	if s.IsProcedure {
+		fault.Refuse(c.start, "a procedure", functionForm)
 	}
-	var present []*expr.Expr
+	f := &function{CreateFunctionStmt: s, name: declaredName(s.Funcname), at: c.start}
 	for _, n := range s.Parameters {
-		p := n.GetFunctionParameter()
-		if p.Defexpr != nil || p.Mode != ast.FunctionParameterMode_FUNC_PARAM_DEFAULT &&
-			p.Mode != ast.FunctionParameterMode_FUNC_PARAM_IN {
-			fault.Refuse(c.at(p), "a parameter with a default or a mode", functionForm)
-		}
-		param := c.column(c.x.Type(p.ArgType).Bare(), c.at(p))
-		f.params, b.columns = append(f.params, param), append(b.columns, named{p.Name, param})
-		present = append(present, c.x.Call(expr.OpNot, param.At, c.x.Call(expr.OpIsNull, param.At, param)))
-	}
-
-	body, isStrict := s.SqlBody.GetReturnStmt().GetReturnval(), false
-	for _, n := range s.Options {
-		switch d := n.GetDefElem(); {
-		case d.Defname == "strict":
-			isStrict = d.Arg.GetBoolean().GetBoolval()
-		case d.Defname == "language" && strings.EqualFold(valueOf(d), "sql"):
-		case d.Defname != "as" && d.Defname != "volatility" && d.Defname != "parallel":
-			fault.Refuse(c.at(d), "this clause of a function", functionForm+", or use sql.Func in Go")
+		switch p := n.GetFunctionParameter(); p.Mode {
+		case ast.FunctionParameterMode_FUNC_PARAM_OUT, ast.FunctionParameterMode_FUNC_PARAM_TABLE:
+			f.outputs = append(f.outputs, p)
+		case ast.FunctionParameterMode_FUNC_PARAM_INOUT:
+			f.inputs, f.outputs = append(f.inputs, p), append(f.outputs, p)
+		default:
+			f.inputs = append(f.inputs, p)
 		}
 	}
-	for _, n := range s.Options {
-		if d := n.GetDefElem(); d.Defname == "as" {
-			body = c.quotedBody(valueOf(d), c.at(d))
+	sameType := func(a, b *ast.FunctionParameter) bool { return sameSyntax(a.ArgType, b.ArgType) }
+	for _, other := range c.functions[f.name] {
+		if slices.EqualFunc(f.inputs, other.inputs, sameType) {
+			fault.Throw(c.start, "there is a function %s with these parameters already; choose another name", f.name)
 		}
 	}
-	if body == nil || s.ReturnType == nil || s.ReturnType.Setof {
-		fault.Refuse(c.start, "a function that is more than one expression", functionForm)
-	}
-	f.body = c.x.Cast(b.bind(body, functionBody, 0), c.x.Type(s.ReturnType).Bare(), expr.Assignment)
-	if isStrict {
-		f.body = c.when(present, f.body)
-	}
-	c.functions[name] = f
+	c.functions[f.name] = append(c.functions[f.name], f)
 }
 
-// quotedBody returns the expression of the text "SELECT expression", or nil. Its offsets are those in the script.
-func (c *Catalog) quotedBody(text string, at fault.Pos) *ast.Node {
-	before := []byte(at.Script.Text[:at.Offset+max(strings.Index(at.Script.Text[at.Offset:], text), 0)])
-	for i, char := range before {
-		if char != '\n' {
-			before[i] = ' '
-		}
-	}
-	all := parse(&fault.Script{File: at.Script.File, Text: string(before) + text})
-	if len(all) != 1 {
-		return nil
-	}
-	s := all[0].Stmt.GetSelectStmt()
-	if len(s.GetTargetList()) != 1 || len(children(s.ProtoReflect())) != 1 {
-		return nil
-	}
-	return s.TargetList[0].GetResTarget().Val
+// declaredName returns the name by which a script knows one of its own functions or tables.
+func declaredName(parts []*ast.Node) string {
+	path := names(parts)
+	return qualified(strings.Join(path[:len(path)-1], "."), path[len(path)-1])
 }
 
-// inline binds the call of a function.
-func (b *block) inline(f *function, call *ast.FuncCall) *expr.Expr {
-	if len(call.Args) != len(f.params) || call.AggDistinct || call.AggOrder != nil || call.AggFilter != nil {
-		fault.Throw(b.at(call), "%s takes %d plain arguments; pass those", funcName(call), len(f.params))
+// option returns a clause of the definition, or nil.
+func (f *function) option(name string) *ast.DefElem {
+	for _, n := range f.Options {
+		if d := n.GetDefElem(); d.Defname == name {
+			return d
+		}
 	}
-	args := b.bindAll(call.Args, b.clause, b.allows)
-	for i, p := range f.params {
-		args[i] = b.x.Cast(args[i], p.Type, expr.Implicit)
+	return nil
+}
+
+// activate refuses further calls of the function until done is called.
+func (f *function) activate() (done func()) {
+	if f.isActive {
+		fault.Refuse(f.at, "recursion", "write a function for each level")
 	}
-	e := rel.Substitute(f.body, f.params, args)
+	f.isActive = true
+	return func() { f.isActive = false }
+}
+
+// inside calls bind for a part of a function's definition, which may be in an earlier script.
+func (c *Catalog) inside(f *function, bind func()) {
+	defer func(x *expr.Binder, start fault.Pos) { c.x, c.start = x, start }(c.x, c.start)
+	c.x, c.start = c.binder(f.at.Script), f.at
+	if err := fault.Try(bind); err != nil {
+		err.Err = fmt.Errorf("in function %s: %w", f.name, err.Err)
+		panic(err)
+	}
+}
+
+// inBody calls bind with the outermost block of a function's body, in which the parameters have some values.
+func (c *Catalog) inBody(f *function, values []*expr.Expr, bind func(*block)) {
+	c.inside(f, func() {
+		defer f.activate()()
+		if f.body == nil {
+			f.body = c.bodyOf(f)
+		}
+
+		b := c.block(nil)
+		b.node, b.variables = &rel.Node{Kind: rel.Unit, At: f.at}, map[expr.ID]*expr.Expr{}
+		for i, p := range f.inputs {
+			b.declare(p.Name, values[i])
+		}
+		b.aliases = []alias{{name: names(f.Funcname)[len(f.Funcname)-1], columns: b.columns}}
+		bind(b)
+	})
+}
+
+// declare adds a parameter or a variable to the outermost block of a function.
+func (b *block) declare(name string, value *expr.Expr) {
+	column := b.column(value.Type, value.At)
+	b.columns, b.variables[column.Column] = append(b.columns, named{name, column}), value
+}
+
+func (b *block) outermost() *block {
+	for b.parent != nil {
+		b = b.parent
+	}
+	return b
+}
+
+// current returns the value of a parameter or a variable, and any other expression itself.
+func (b *block) current(e *expr.Expr) *expr.Expr { return cmp.Or(b.outermost().variables[e.Column], e) }
+
+// numbered returns the value of a parameter such as $1, or nil.
+func (b *block) numbered(p *ast.ParamRef) *expr.Expr {
+	o := b.outermost()
+	if o.variables == nil || p.Number < 1 || int(p.Number) > len(o.aliases[0].columns) {
+		return nil
+	}
+	return b.current(o.columns[p.Number-1].Expr)
+}
+
+// present returns the conditions under which a function runs: if it is strict, that no argument is NULL.
+func (c *Catalog) present(f *function, args []*expr.Expr) []*expr.Expr {
+	if !f.option("strict").GetArg().GetBoolean().GetBoolval() {
+		return nil
+	}
+	return apply(args, func(e *expr.Expr) *expr.Expr {
+		return c.x.Call(expr.OpNot, e.At, c.x.Call(expr.OpIsNull, e.At, e))
+	})
+}
+
+// charge counts the parts of an expression that is a copy, and returns it.
+func (c *Catalog) charge(e *expr.Expr, at fault.Pos) *expr.Expr {
 	e.Walk(func(*expr.Expr) {
-		if b.inlined++; b.inlined > maxInlined {
-			fault.Throw(b.at(call),
-				"the calls of functions make too large an expression; compute their arguments in a view")
+		if c.inlined++; c.inlined > maxInlined {
+			fault.Throw(at, "the calls of functions make too large an expression; compute their arguments in a view")
 		}
 	})
 	return e
+}
+
+// inline binds the call of a function in an expression.
+func (b *block) inline(n *ast.Node) *expr.Expr {
+	call, at := n.GetFuncCall(), b.at(n)
+	f, args := b.overload(call)
+	switch {
+	case f == nil:
+		return b.x.Call(funcName(call), at, args...)
+	case f.ReturnType.GetSetof():
+		return b.remember(n, b.inlineSet(f, args, at))
+	}
+	return b.remember(n, b.inlineScalar(f, args, at))
+}
+
+func (b *block) inlineScalar(f *function, args []*expr.Expr, at fault.Pos) *expr.Expr {
+	in := b.instantiate(f, args)
+	if in.node.Kind == rel.Unit {
+		return b.charge(rel.Substitute(in.value, in.params, args), at)
+	}
+	if b.allows&subqueries == 0 {
+		fault.Throw(at, "%s has a subquery, which cannot be in %s; call it in a query", f.name, b.clause)
+	}
+	column := b.column(in.value.Type, at)
+	return b.later(subqueries, column, args, func(args []*expr.Expr) {
+		b.node = grafted(in.node, b.node.With(in.params, args...)).With([]*expr.Expr{column}, in.value)
+	})
+}
+
+// instantiate binds the body of a function that returns one value.
+func (c *Catalog) instantiate(f *function, args []*expr.Expr) *instance {
+	if f.expression != nil {
+		return f.expression
+	}
+	in := &instance{params: apply(args, func(e *expr.Expr) *expr.Expr { return c.column(e.Type.Bare(), e.At) })}
+	c.inBody(f, in.params, func(b *block) {
+		columns := c.resultOf(f, args)
+		if c.returnsRows(f) {
+			fault.Refuse(f.at, "a result of several columns outside of FROM", "call the function in FROM")
+		}
+		present := c.present(f, in.params)
+		in.value = c.when(present, b.run(f.body, present, columns[0].Type))
+		in.node = b.node
+	})
+	isGeneric := slices.ContainsFunc(f.inputs, func(p *ast.FunctionParameter) bool { return isPolymorphic(p.ArgType) })
+	if in.node.Kind == rel.Unit && !isGeneric {
+		f.expression = in
+	}
+	return in
+}
+
+// firstValue returns the value in the first row of a query, or NULL.
+func (b *block) firstValue(s *ast.SelectStmt) *expr.Expr {
+	inner := b.block(b)
+	q, at := inner.query(s), b.at(s)
+	if len(q.Exprs) != 1 {
+		fault.Throw(at, "the query has %d columns; select one", len(q.Exprs))
+	}
+	if q.Node.Kind == rel.Unit {
+		return q.Exprs[0]
+	}
+	q = b.typed(q)
+	column := b.column(q.Exprs[0].Type, at)
+	if s.FromClause == nil && len(inner.setCalls()) == 0 && isGraftable(q.Node, rel.Map, rel.Join) {
+		return b.later(subqueries, column, nil, func([]*expr.Expr) {
+			b.node = grafted(q.Node, b.node).With([]*expr.Expr{column}, q.Exprs[0])
+		})
+	}
+	return b.scalar(b.firstRow(q), column, nil)
+}
+
+// firstRow returns a query with only its first row.
+func (b *block) firstRow(q rel.Query) rel.Query {
+	if !isSingle(q.Node) && !isFirstRow(q.Node) {
+		q.Node = b.top(nil, b.orderOf(q, "the function", q.Node.At), 1, q.Node.At).On(q.Node)
+	}
+	return q
 }

@@ -58,11 +58,15 @@ func (b *block) filtered(filter, e *expr.Expr) *expr.Expr {
 }
 
 // guardSubquery applies a guard to the operators from n down to rows, which add a subquery to those. The subquery's own
-// rows serve all outer rows, and stay as they are.
+// rows serve all outer rows, and stay as they are, except in a dependent join.
 func (c *Catalog) guardSubquery(guard []*expr.Expr, n, rows *rel.Node) {
 	for ; guard != nil && n != rows; n = n.In[0] {
 		outer := n.In[0].Columns()
-		n.Exprs = apply(n.Exprs, func(e *expr.Expr) *expr.Expr { return c.guarded(guard, e) })
+		if isDependent(n) {
+			n.Exprs = slices.Concat(n.Exprs[:len(n.Params)], guard, n.Exprs[len(n.Params):])
+		} else {
+			n.Exprs = apply(n.Exprs, func(e *expr.Expr) *expr.Expr { return c.guarded(guard, e) })
+		}
 		n.Cond = apply(n.Cond, func(e *expr.Expr) *expr.Expr {
 			switch key, inner := rel.Equality(e, outer); {
 			case key != nil && key.MayFail():

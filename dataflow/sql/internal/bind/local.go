@@ -26,12 +26,8 @@ func isLocal(n *rel.Node) bool {
 	return n.IsConstant() && n.Has(func(n *rel.Node) bool { return n.Kind == rel.Expand && n.Free() != nil })
 }
 
-// localAggregate returns the expression for an aggregate of a node for which isLocal is true.
+// localAggregate returns the expression for an aggregate of a constant node.
 func localAggregate(n *rel.Node, call *rel.Call) *expr.Expr {
-	if inputs := call.Inputs(); len(rel.ColumnsOf(inputs...)) > 0 && !slices.ContainsFunc(inputs, n.Columns().Touch) {
-		refuseFree(n.Where(inputs...)) // the aggregate belongs to the outer query
-	}
-	call = call.Checked()
 	l := &local{call: call, slots: map[expr.ID]int{}}
 	define := func(column *expr.Expr) (isNew bool) {
 		if _, ok := l.slots[column.Column]; ok {

@@ -21,23 +21,59 @@ func (b *block) inherited(what string, at fault.Pos, partition []*expr.Expr, own
 		return nil
 	}
 	rest = rest[len(own):]
-	b.unusedOrders = slices.DeleteFunc(b.unusedOrders, func(p fault.Pos) bool { return p == o.At })
+	b.markUsed(o)
 	if o.LostIn == "" && (len(rest) == 0 || b.IsFormer()) {
 		return nil
 	}
 
 	_, outer := rel.Split(rel.Sorted(rest), b.node.Columns().Cover)
-	if outer != nil && (!isLocal(b.node) || b.aggregates == nil) {
+	if outer != nil && b.Planner == 1 && (!isLocal(b.node) || b.aggregates == nil) {
 		o = o.Lost("a subquery that sorts by a column of an outer query")
-	} else if slices.ContainsFunc(o.Views, func(v *rel.View) bool { return !v.Reveal() }) {
-		o = o.Lost("an earlier query that does not select its columns")
 	}
-	if o.LostIn != "" {
-		b.Warn(at, fmt.Sprintf("%s does not follow the ORDER BY at %v, because that order is lost in %s; give %[1]s "+
-			"its own ORDER BY", what, o.At.Position(), o.LostIn))
+	if !b.canFollow(o, what, at) {
 		return nil
 	}
 	return rest
+}
+
+func (c *Catalog) markUsed(o rel.Ordering) {
+	c.unusedOrders = slices.DeleteFunc(c.unusedOrders, func(p fault.Pos) bool { return p == o.At })
+}
+
+// canFollow reports whether an operator can sort by an ordering, and warns if not.
+func (c *Catalog) canFollow(o rel.Ordering, what string, at fault.Pos) bool {
+	if slices.ContainsFunc(o.Views, func(v *rel.View) bool { return !v.Reveal() }) {
+		o = o.Lost("an earlier query that does not select its columns")
+	}
+	if o.LostIn != "" {
+		c.Warn(at, fmt.Sprintf("%s does not follow the ORDER BY at %v, because that order is lost in %s; give %[1]s "+
+			"its own ORDER BY", what, o.At.Position(), o.LostIn))
+	}
+	return o.LostIn == ""
+}
+
+// orderOf returns the order of a query's rows for an operator that has none of its own. The rows of a set-returning
+// function come in its order.
+func (c *Catalog) orderOf(q rel.Query, what string, at fault.Pos) []rel.Sort {
+	c.markUsed(q.Ordering)
+	if !c.canFollow(q.Ordering, what, at) {
+		return nil
+	}
+	return slices.Concat(q.Ordering.Sorts, ordinals(q.Node))
+}
+
+// ordinals returns the order of the rows that set-returning functions make from one row, or nil.
+func ordinals(n *rel.Node) (order []rel.Sort) {
+	for ; !isSingle(n); n = n.In[0] {
+		switch n.Kind {
+		case rel.Expand:
+			order = slices.Insert(order, 0, rel.Sort{Expr: n.New[len(n.New)-1]})
+		case rel.Filter, rel.Map, rel.Join, rel.Top:
+		default:
+			return nil
+		}
+	}
+	return order
 }
 
 // orderCall gives the order of the block's rows to an aggregate that shows it.

@@ -151,7 +151,6 @@ func (b *block) overCall(like *rel.Node, frame rel.Frame, c *rel.Call) *expr.Exp
 
 // overPartition adds an aggregate of whole partitions, as a join of the rows with their groups.
 func (b *block) overPartition(partition []*expr.Expr, c *rel.Call, column *expr.Expr) {
-	refuseFree(b.node)
 	wanted := slices.Clone(b.wanted)
 	for _, d := range b.deferred {
 		wanted = append(wanted, d.args...)

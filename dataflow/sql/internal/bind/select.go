@@ -17,7 +17,16 @@ const anyPart = subqueries | aggregates | windowCalls | setCalls
 // query binds a query within a block, which may be nil.
 func (c *Catalog) query(parent *block, s *ast.SelectStmt) rel.Query { return c.block(parent).query(s) }
 
-func (b *block) query(s *ast.SelectStmt) (q rel.Query) {
+func (b *block) query(s *ast.SelectStmt) rel.Query {
+	q := b.clauses(s)
+	if b.parent == nil {
+		return b.unnested(q)
+	}
+	return q
+}
+
+// clauses binds a query, whose joins may be dependent.
+func (b *block) clauses(s *ast.SelectStmt) (q rel.Query) {
 	if s.IntoClause != nil {
 		fault.Refuse(b.at(s.IntoClause), "SELECT INTO", "use CREATE TABLE name WITH (...) AS SELECT")
 	}
@@ -39,23 +48,49 @@ func (b *block) query(s *ast.SelectStmt) (q rel.Query) {
 	return q
 }
 
+// A cte is a query of WITH.
+type cte struct {
+	*ast.CommonTableExpr
+	hasBegun bool
+	view     *rel.View // once it is bound
+}
+
+// with binds WITH. Under RECURSIVE, a query also sees those behind it.
 func (b *block) with(w *ast.WithClause) {
-	if w.GetRecursive() {
-		fault.Refuse(b.at(w), "WITH RECURSIVE", "write a join for each level")
-	}
-	for _, n := range w.GetCtes() {
-		cte, at := n.GetCommonTableExpr(), b.at(n)
-		if cte.Ctequery.GetSelectStmt() == nil {
-			fault.Refuse(at, "a statement in WITH that changes data", "use SELECT")
+	all := apply(w.GetCtes(), func(n *ast.Node) *cte { return &cte{CommonTableExpr: n.GetCommonTableExpr()} })
+	for _, c := range all {
+		if c.Ctequery.GetSelectStmt() == nil {
+			fault.Refuse(b.at(c), "a statement in WITH that changes data", "use SELECT")
 		}
-		if b.ctes[cte.Ctename] != nil {
-			fault.Throw(at, "WITH has two queries %q; rename one", cte.Ctename)
+		if b.ctes[c.Ctename] != nil {
+			fault.Throw(b.at(c), "WITH has two queries %q; rename one", c.Ctename)
 		}
-		q := b.computed(b.Catalog.query(b, cte.Ctequery.GetSelectStmt()))
-		refuseFree(q.Node)
-		q.Names = rename(q.Names, cte.Aliascolnames, at)
-		b.ctes[cte.Ctename] = hide(&rel.View{Query: q}, rel.Sorted(q.Ordering.Sorts))
+		if !w.Recursive {
+			b.viewOf(c, b.at(c))
+		}
+		b.ctes[c.Ctename] = c
 	}
+	for _, c := range all {
+		b.viewOf(c, b.at(c))
+	}
+}
+
+// viewOf returns the view of one of the block's queries of WITH.
+func (b *block) viewOf(c *cte, at fault.Pos) *rel.View {
+	if c.view != nil {
+		return c.view
+	}
+	if c.hasBegun {
+		fault.Refuse(at, "recursion in WITH RECURSIVE", "write a join for each level")
+	}
+	c.hasBegun = true
+	q := b.computed(b.Catalog.query(b, c.Ctequery.GetSelectStmt()))
+	q.Names = rename(q.Names, c.Aliascolnames, b.at(c))
+	if q.Node.Free() == nil && q.Node.Where(rel.Sorted(q.Ordering.Sorts)...).Free() != nil {
+		q.Ordering = q.Ordering.Lost("a subquery that sorts by a column of an outer query")
+	}
+	c.view = hide(&rel.View{Query: q}, rel.Sorted(q.Ordering.Sorts))
+	return c.view
 }
 
 // computed returns a query whose output has only columns of its node.
@@ -88,23 +123,23 @@ func (b *block) plain(s *ast.SelectStmt) rel.Query {
 	if !isDistinct {
 		on = apply(s.DistinctClause, func(n *ast.Node) *expr.Expr { return b.output(n, q, "DISTINCT ON") })
 	}
+	if isDistinct {
+		order = resort(order, b.twinsAmong(q.Exprs, rel.Sorted(order)))
+	} else if _, ok := leading(on, order); on != nil && !ok {
+		order, q.Exprs = resort(order, b.twinsAmong(on, rel.Sorted(order))), b.twinsAmong(on, q.Exprs)
+	}
 
 	if s.GroupClause != nil || s.HavingClause != nil || b.aggregates != nil {
 		keys := b.groupKeys(s.GroupClause, q)
-		q.Key = positions(keys, q.Exprs)
 		sorted := rel.Sorted(order)
+		b.groupTwins(keys, q.Exprs, having, sorted, on)
+		q.Key = positions(keys, q.Exprs)
 		b.group(keys, q.Exprs, having, sorted, on)
 		order = resort(order, sorted)
 	}
 	b.where(having)
 	b.wanted = slices.Concat(q.Exprs, rel.Sorted(order), on)
-	for _, part := range []parts{windowCalls, setCalls} {
-		for _, d := range b.deferred {
-			if d.part == part {
-				b.attach(d.column)
-			}
-		}
-	}
+	b.attachCalls()
 	b.attach(slices.Concat(q.Exprs, rel.Sorted(order))...)
 
 	if isDistinct {
@@ -119,6 +154,21 @@ func (b *block) plain(s *ast.SelectStmt) rel.Query {
 	}
 	q.Node, q.Ordering = b.node, b.ordering
 	return q
+}
+
+// attachCalls adds the window functions, and then the set-returning functions with nothing between them.
+func (b *block) attachCalls() {
+	for _, d := range b.deferred {
+		if d.part == windowCalls {
+			b.attach(d.column)
+		}
+	}
+	for _, d := range b.setCalls() {
+		b.attach(d.args...)
+	}
+	for _, d := range b.setCalls() {
+		b.attach(d.column)
+	}
 }
 
 // positions returns the indexes of some expressions among others, or nil if one is missing.
@@ -196,6 +246,8 @@ func title(n *ast.Node) (name string, isKept bool) {
 		list := n.SubLink.Subselect.GetSelectStmt().TargetList
 		if n.SubLink.SubLinkType == ast.SubLinkType_EXISTS_SUBLINK {
 			name = "exists"
+		} else if n.SubLink.SubLinkType == ast.SubLinkType_ARRAY_SUBLINK {
+			name = "array"
 		} else if n.SubLink.SubLinkType == ast.SubLinkType_EXPR_SUBLINK && list != nil {
 			name, _ = title(list[0].GetResTarget().Val)
 			name = cmp.Or(list[0].GetResTarget().Name, name)
@@ -205,7 +257,15 @@ func title(n *ast.Node) (name string, isKept bool) {
 }
 
 // output binds an element of a clause that may name a column of the output, or give its number.
-func (b *block) output(n *ast.Node, q rel.Query, clause string) (found *expr.Expr) {
+func (b *block) output(n *ast.Node, q rel.Query, clause string) *expr.Expr {
+	e := b.outputOrInput(n, q, clause)
+	if clause == "GROUP BY" && b.isOuter(e) { // a plain column would become one of the groups
+		return b.x.Call(expr.OpCoalesce, e.At, e)
+	}
+	return e
+}
+
+func (b *block) outputOrInput(n *ast.Node, q rel.Query, clause string) (found *expr.Expr) {
 	if c := n.GetAConst(); c != nil {
 		i := int(c.GetIval().GetIval())
 		if i < 1 || i > len(q.Exprs) {
@@ -259,6 +319,11 @@ func (b *block) distinct(q rel.Query, order []rel.Sort) (rel.Query, []rel.Sort) 
 		fault.Throw(b.node.At, "DISTINCT needs a column; select one")
 	}
 	g := b.grouping(q.Exprs, cmp.Or(q.Exprs[0].At, b.node.At))
+	for i, key := range g.Exprs {
+		if b.isOuter(key) {
+			g.New[i] = b.column(key.Type, key.At)
+		}
+	}
 	b.add(g)
 	b.ordering = b.ordering.Lost("DISTINCT")
 	keyOf := func(e *expr.Expr) *expr.Expr {
@@ -272,12 +337,17 @@ func (b *block) distinct(q rel.Query, order []rel.Sort) (rel.Query, []rel.Sort) 
 	return q, resort(order, apply(rel.Sorted(order), keyOf))
 }
 
-func (b *block) distinctOn(on []*expr.Expr, order []rel.Sort) {
-	first := 0
-	for first < len(order) && slices.ContainsFunc(on, order[first].Expr.Equal) {
-		first++
+// leading returns how many of the first elements of an order are keys, and whether no key is missing before another.
+func leading(keys []*expr.Expr, order []rel.Sort) (n int, ok bool) {
+	for n < len(order) && slices.ContainsFunc(keys, order[n].Expr.Equal) {
+		n++
 	}
-	if first < len(order) && positions(on, rel.Sorted(order[:first])) == nil {
+	return n, n == len(order) || positions(keys, rel.Sorted(order[:n])) != nil
+}
+
+func (b *block) distinctOn(on []*expr.Expr, order []rel.Sort) {
+	first, ok := leading(on, order)
+	if !ok {
 		fault.Throw(order[first].At, "ORDER BY must begin with the expressions of DISTINCT ON; put them first")
 	}
 	b.addTop(b.top(on, order[first:], 1, on[0].At), "DISTINCT ON")
@@ -291,6 +361,9 @@ func (b *block) top(partition []*expr.Expr, order []rel.Sort, limit int64, at fa
 	}
 }
 
+// allRows is a limit that no partition reaches, and to which another can be added.
+const allRows = rel.NoLimit / 4
+
 func (b *block) limit(s *ast.SelectStmt, order []rel.Sort) {
 	count := func(n *ast.Node, clause string, none int64) int64 {
 		if n == nil {
@@ -303,15 +376,15 @@ func (b *block) limit(s *ast.SelectStmt, order []rel.Sort) {
 		if v.IsNull() {
 			return none
 		}
-		return min(v.N, rel.NoLimit/4)
+		return min(v.N, allRows)
 	}
 	limit, offset := count(s.LimitCount, "LIMIT", rel.NoLimit), count(s.LimitOffset, "OFFSET", 0)
 	hasTies := s.LimitOption == ast.LimitOption_LIMIT_OPTION_WITH_TIES
 	switch {
-	case offset > 0 && (limit == rel.NoLimit || hasTies):
-		fault.Refuse(b.at(s.LimitOffset), "OFFSET without LIMIT or with TIES", "give a plain LIMIT")
-	case limit != rel.NoLimit:
-		n := b.top(nil, order, offset+limit, b.at(s.LimitCount))
+	case offset > 0 && hasTies:
+		fault.Refuse(b.at(s.LimitOffset), "OFFSET with TIES", "give a plain LIMIT")
+	case limit != rel.NoLimit || offset > 0:
+		n := b.top(nil, order, offset+min(limit, allRows), b.at(cmp.Or(s.LimitCount, s.LimitOffset)))
 		n.Offset = offset
 		if hasTies {
 			n.Rank = "rank"

@@ -101,10 +101,19 @@ func (b *block) set(f *ast.FuncCall, allows parts) *expr.Set {
 // setCall binds a set-returning function in the list of SELECT.
 func (b *block) setCall(f *ast.FuncCall) *expr.Expr {
 	n := b.expand(b.set(f, b.allows&^setCalls), b.at(f))
-	if len(n.Set.Types) > 1 || slices.ContainsFunc(b.deferred, func(d *deferred) bool { return d.part == setCalls }) {
-		fault.Refuse(n.At, "more than one column of set-returning functions in SELECT", "call them in FROM")
+	if len(n.Set.Types) > 1 {
+		fault.Refuse(n.At, "a set-returning function with several columns in SELECT", "call it in FROM")
 	}
 	return b.later(setCalls, n.New[0], slices.Clone(n.Exprs), func(args []*expr.Expr) {
+		if first := b.expansion; first != nil { // the functions run side by side
+			if b.node.Set != first.Set {
+				fault.Refuse(n.At, "a second set-returning function with this GROUP BY", "call one in FROM")
+			}
+			first.Set, first.Exprs = zip(first.Set, n.Set), slices.Concat(first.Exprs, args)
+			first.New = slices.Insert(slices.Clone(first.New), len(first.New)-1, n.New[0])
+			b.node = first.On(b.node.In...)
+			return
+		}
 		n.Exprs = args
 		b.add(n)
 		b.ordering, b.expansion = expanded(b.ordering, n), n
@@ -124,7 +133,7 @@ func (b *block) values(lists []*ast.Node) (q rel.Query) {
 		if len(list.GetList().Items) != width || width > maxColumns {
 			fault.Throw(b.at(list), "the rows of VALUES differ in length, or are too long; give each the same columns")
 		}
-		s.Args = append(s.Args, b.bindAll(list.GetList().Items, "VALUES", 0)...)
+		s.Args = append(s.Args, b.bindAll(list.GetList().Items, "VALUES", subqueries)...)
 	}
 	for i := range width {
 		column := connector.Column{Name: "column" + strconv.Itoa(i+1)}
@@ -140,7 +149,9 @@ func (b *block) values(lists []*ast.Node) (q rel.Query) {
 		}
 		s.Types = append(s.Types, column.Type)
 	}
-	q.Node = b.expand(s, at)
+	b.node = &rel.Node{Kind: rel.Unit, At: at}
+	b.add(b.expand(s, at))
+	q.Node = b.node
 	q.Exprs = slices.Clone(q.Node.New[:width])
 	return q
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sqlc-dev/oliphant/ast"
 
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/aggregate"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
@@ -36,7 +37,7 @@ func (b *block) subquery(link *ast.SubLink) *expr.Expr {
 		column = b.column(q.Exprs[0].Type, at)
 		return b.scalar(q, column, free)
 	case ast.SubLinkType_ARRAY_SUBLINK:
-		fault.Refuse(at, "ARRAY of a subquery", "use array_agg")
+		return b.arrayOf(q, at)
 	}
 
 	op, isAll := cmp.Or(strings.Join(names(link.OperName), "."), "="), kind == ast.SubLinkType_ALL_SUBLINK
@@ -44,15 +45,8 @@ func (b *block) subquery(link *ast.SubLink) *expr.Expr {
 	if isAll && op == "<>" {
 		op, negates = "=", false
 	}
-	if len(tested) > 1 && op != "=" {
-		fault.Refuse(at, "this comparison of a row with a subquery", "use IN, NOT IN or EXISTS")
-	}
 	b.later(subqueries, column, append(b.bindAll(tested, b.clause, b.allows), free...), func(args []*expr.Expr) {
-		var all []*expr.Expr
-		for i, e := range q.Exprs {
-			all = append(all, b.x.Cast(b.x.Call(op, at, args[i], e), boolType, expr.Implicit))
-		}
-		test := rel.And(all...)
+		test := b.compare(op, at, args[:len(tested)], q.Exprs)
 		if negates {
 			test = b.x.Call(expr.OpNot, at, test)
 		}
@@ -64,10 +58,56 @@ func (b *block) subquery(link *ast.SubLink) *expr.Expr {
 	return column
 }
 
+// compare applies an operator to two values, or to the fields of two rows.
+func (c *Catalog) compare(op string, at fault.Pos, left, right []*expr.Expr) *expr.Expr {
+	if len(left) == 1 && len(right) == 1 {
+		return c.x.Cast(c.x.Call(op, at, left[0], right[0]), boolType, expr.Implicit)
+	}
+	return c.x.CompareRows(op, at, left, right)
+}
+
+// isRowComparison reports whether an expression has the form (a, b) < (SELECT ...).
+func isRowComparison(e *ast.A_Expr) bool {
+	return e.GetKind() == ast.A_Expr_Kind_AEXPR_OP && len(e.Lexpr.GetRowExpr().GetArgs()) > 0 &&
+		e.Rexpr.GetSubLink().GetSubLinkType() == ast.SubLinkType_EXPR_SUBLINK
+}
+
+// rowComparison binds such an expression as a scalar subquery that selects the comparison.
+func (b *block) rowComparison(e *ast.A_Expr) *expr.Expr {
+	at, fields := b.at(e), b.bindAll(e.Lexpr.GetRowExpr().Args, b.clause, b.allows)
+	q := b.typed(b.Catalog.query(b, e.Rexpr.GetSubLink().Subselect.GetSelectStmt()))
+	q.Exprs = []*expr.Expr{b.compare(strings.Join(names(e.Name), "."), at, fields, q.Exprs)}
+	return b.scalar(q, b.column(boolType, at), b.computed(q).Node.Free())
+}
+
+// arrayOf binds ARRAY(subquery).
+func (b *block) arrayOf(q rel.Query, at fault.Pos) *expr.Expr {
+	call := &rel.Call{Func: *aggregate.Bind(b.x, "array_agg", at, q.Exprs), At: at, Order: b.orderOf(q, "ARRAY", at)}
+	g := &rel.Node{Kind: rel.Group, At: at, Calls: []*rel.Call{call}, New: []*expr.Expr{b.column(call.Type, at)}}
+	value := b.x.Call(expr.OpCoalesce, at, g.New[0], expr.Const(row.Value{Kind: row.Array}, call.Type, at))
+	q = rel.Query{Node: g.On(q.Node), Exprs: []*expr.Expr{value}}
+	return b.scalar(q, b.column(value.Type, at), q.Node.Free())
+}
+
+// isFirstRow reports whether a tree ends with LIMIT 1.
+func isFirstRow(n *rel.Node) bool {
+	return n.Kind == rel.Top && len(n.Exprs) == 0 && n.Rank == "row_number" && n.Limit-n.Offset <= 1
+}
+
 // scalar returns the value of a subquery that must have at most one row.
 func (b *block) scalar(q rel.Query, column *expr.Expr, free []*expr.Expr) *expr.Expr {
 	at, value := column.At, q.Exprs[0]
-	if isSingle(q.Node) {
+	mayShorten := b.Planner > 1 || b.outermost().variables != nil
+	switch {
+	case mayShorten && q.Node.Kind == rel.Unit: // as a plain expression, it can be in the key of a join
+		return value
+	case mayShorten && isFirstRow(q.Node):
+		return b.later(subqueries, column, free, func([]*expr.Expr) {
+			found := []*expr.Expr{b.column(boolType, at)}
+			n := b.lateral(rel.Left, b.node, q.Node.With(found, rel.True), nil)
+			b.node = n.With([]*expr.Expr{column}, b.when(found, value))
+		})
+	case isSingle(q.Node):
 		return b.later(subqueries, column, free, func([]*expr.Expr) {
 			n, cond := b.single(b.node, q.Node)
 			b.node = n.With([]*expr.Expr{column}, b.when(cond, value))
@@ -126,10 +166,30 @@ func (b *block) any(n *rel.Node, test *expr.Expr, isTwoValued bool, at fault.Pos
 		}
 		return b.x.Call(expr.OpCase, at, some(test), rel.True, some(isNull(test)), null(boolType), no)
 	}
-	n, cond = b.decorrelate(n)
-	if isTwoValued {
-		return b.mark(n, append(cond, rel.Conjuncts(test)...), at)
+	switch rows, cond, ok := b.decorrelate(n); {
+	case ok && isTwoValued:
+		return b.mark(rows, append(cond, rel.Conjuncts(test)...), at)
+	case ok:
+		return b.markOrNull(rows, cond, test, at)
+	case isTwoValued:
+		b.node = dependent(rel.Mark, b.node, n, rel.Conjuncts(test))
+		b.node.New = []*expr.Expr{b.column(boolType, at)}
+		return b.node.New[0]
 	}
+
+	g := &rel.Node{Kind: rel.Group, At: at}
+	for _, e := range []*expr.Expr{test, isNull(test)} {
+		g.Calls = append(g.Calls, &rel.Call{Func: *aggregate.Bind(b.x, "bool_or", at, []*expr.Expr{e}), At: at})
+		g.New = append(g.New, b.column(boolType, at))
+	}
+	b.node, _ = b.single(b.node, g.On(n))
+	return b.x.Call(expr.OpCase, at, g.New[0], rel.True, g.New[1], null(boolType), no)
+}
+
+// markOrNull is any with three values, for the rows of a decorrelated subquery that meet some conditions.
+func (b *block) markOrNull(n *rel.Node, cond []*expr.Expr, test *expr.Expr, at fault.Pos) *expr.Expr {
+	no := expr.Const(row.BoolOf(false), boolType, at)
+	isNull := func(e *expr.Expr) *expr.Expr { return b.x.Call(expr.OpIsNull, at, e) }
 
 	// A comparison is NULL if a side is. So for that question the subquery has two different rows at most.
 	unknown, compared := isNull(test), test

@@ -17,7 +17,7 @@ func (b *Binder) operator(n *ast.A_Expr, at fault.Pos) *Expr {
 	case ast.A_Expr_Kind_AEXPR_OP_ANY, ast.A_Expr_Kind_AEXPR_OP_ALL:
 		return b.quantified(op, n.Kind == ast.A_Expr_Kind_AEXPR_OP_ANY, at, b.Bind(n.Lexpr), b.Bind(n.Rexpr))
 	case ast.A_Expr_Kind_AEXPR_DISTINCT, ast.A_Expr_Kind_AEXPR_NOT_DISTINCT:
-		same := b.compareRows(OpNotDistinct, at, b.fields(n.Lexpr), b.fields(n.Rexpr))
+		same := b.CompareRows(OpNotDistinct, at, b.fields(n.Lexpr), b.fields(n.Rexpr))
 		return b.negated(n.Kind == ast.A_Expr_Kind_AEXPR_DISTINCT, same)
 	case ast.A_Expr_Kind_AEXPR_NULLIF:
 		return b.nullIf(at, b.Bind(n.Lexpr), b.Bind(n.Rexpr))
@@ -28,7 +28,7 @@ func (b *Binder) operator(n *ast.A_Expr, at fault.Pos) *Expr {
 		bounds := n.Rexpr.GetList().Items
 		x, low, high := repeated(b.fields(n.Lexpr), 2), b.fields(bounds[0]), b.fields(bounds[1])
 		between := func(low, high []*Expr) *Expr {
-			return b.Call(OpAnd, at, b.compareRows(">=", at, x, low), b.compareRows("<=", at, x, high))
+			return b.Call(OpAnd, at, b.CompareRows(">=", at, x, low), b.CompareRows("<=", at, x, high))
 		}
 		e := between(low, high)
 		if strings.HasSuffix(op, "SYMMETRIC") {
@@ -40,7 +40,7 @@ func (b *Binder) operator(n *ast.A_Expr, at fault.Pos) *Expr {
 	case n.Lexpr == nil:
 		return b.Call(op, at, b.Bind(n.Rexpr))
 	case n.Lexpr.GetRowExpr() != nil && n.Rexpr.GetRowExpr() != nil:
-		return b.compareRows(op, at, b.fields(n.Lexpr), b.fields(n.Rexpr))
+		return b.CompareRows(op, at, b.fields(n.Lexpr), b.fields(n.Rexpr))
 	}
 	return b.Call(op, at, b.Bind(n.Lexpr), b.Bind(n.Rexpr))
 }
@@ -65,7 +65,8 @@ func repeated(operands []*Expr, times int) []*Expr {
 	return operands
 }
 
-func (b *Binder) compareRows(op string, at fault.Pos, left, right []*Expr) *Expr {
+// CompareRows applies an operator to two rows, given their fields.
+func (b *Binder) CompareRows(op string, at fault.Pos, left, right []*Expr) *Expr {
 	isWhole := func(side []*Expr) bool { return len(side) == 1 && side[0].Type.Kind == row.Record }
 	if len(left) != len(right) && (isWhole(left) || isWhole(right)) {
 		fault.Refuse(at, "comparing a whole row with a list of values", "list its fields")
@@ -157,7 +158,7 @@ func (b *Binder) inList(at fault.Pos, left *ast.Node, list []*ast.Node) *Expr {
 		repeated(x, len(list))
 		var each []*Expr
 		for _, n := range list {
-			each = append(each, b.compareRows("=", at, x, b.fields(n)))
+			each = append(each, b.CompareRows("=", at, x, b.fields(n)))
 		}
 		return b.Call(OpOr, at, each...)
 	}

@@ -28,7 +28,8 @@ func (b *Binder) resolve(name string, at fault.Pos, args []*Expr) (*builtin.Sign
 		types[i] = a.Type.Bare()
 	}
 	refuseOverload(name, at, types)
-	found := candidates(name, typesToMatch(name, args))
+	matched := typesToMatch(name, args)
+	found := candidates(name, overloads(name, matched), matched)
 	if len(found) != 1 {
 		throwMismatch(name, at, types, found)
 	}
@@ -123,7 +124,7 @@ func accepts(s *builtin.Signature, types []row.Type) (elem row.Type, ok bool) {
 
 // candidates returns the best signatures for some types, by the rules of the chapter "Type Conversion" in PostgreSQL's
 // manual. It changes types.
-func candidates(name string, types []row.Type) (found []*builtin.Signature) {
+func candidates(name string, all []*builtin.Signature, types []row.Type) (found []*builtin.Signature) {
 	isInfix := isOperator(name) && len(types) == 2
 	if i := slices.Index(types, row.Type{Kind: row.Float4}); isInfix && i >= 0 && name != "||" {
 		// PostgreSQL has operators for mixed types. Only those of real differ from a cast to the wider type.
@@ -133,7 +134,7 @@ func candidates(name string, types []row.Type) (found []*builtin.Signature) {
 	}
 	alike := slices.Repeat([]row.Type{cmp.Or(types...)}, len(types)) // if literals are like the other arguments
 	canBeAlike := !slices.ContainsFunc(types, func(t row.Type) bool { return t.Kind != row.Null && t != alike[0] })
-	for _, s := range overloads(name, types) {
+	for _, s := range all {
 		if slices.Equal(s.Args, types) || isInfix && canBeAlike && slices.Equal(s.Args, alike) {
 			return []*builtin.Signature{s}
 		}
@@ -153,6 +154,15 @@ func candidates(name string, types []row.Type) (found []*builtin.Signature) {
 		_, ok := accepts(s, alike)
 		return ok && canBeAlike
 	})
+}
+
+// Overloads returns those of a function's signatures that fit some arguments best.
+func Overloads(all []*builtin.Signature, args []*Expr) []*builtin.Signature {
+	types := make([]row.Type, len(args))
+	for i, a := range args {
+		types[i] = a.Type.Bare()
+	}
+	return candidates("function", all, types)
 }
 
 // best returns the signatures for which most of n arguments are good.

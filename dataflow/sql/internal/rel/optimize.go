@@ -98,7 +98,8 @@ func (o *optimizer) isCopied(v *View) bool {
 		return !slices.Contains([]Kind{Unit, Scan, Ref, Filter, Map, Expand}, n.Kind) &&
 			(n.Kind != Window || n.Windows.Func == "session")
 	})
-	return !hasState || v.optimized.Node.Has(func(n *Node) bool { return n.Kind == Top && n.Limit == NoLimit })
+	return !hasState ||
+		!v.IsSettled && v.optimized.Node.Has(func(n *Node) bool { return n.Kind == Top && n.Limit == NoLimit })
 }
 
 // throughMap divides conditions into those that can precede a Map, and the others. Only columns are substituted, so

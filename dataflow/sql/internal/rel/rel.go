@@ -78,6 +78,9 @@ type Node struct {
 	Time          *expr.Expr
 	Span          time.Duration
 
+	// Params makes a Join dependent: they are the outer columns that its right input reads. Exprs has their values for
+	// a left row, and then the conditions under which that row needs its matches. Only package bind has such joins.
+	Params []*expr.Expr
 	// IsAnti says that the nodes above a Mark take only the rows without a match. Optimize sets it.
 	IsAnti bool
 	// Needed has the columns that the nodes above read. Optimize sets it.
@@ -150,7 +153,10 @@ type View struct {
 	Refs int
 	// Hidden has the sort expressions that the output lacks. References have columns for them, too.
 	Hidden []*expr.Expr
+	// IsSettled says that no reader gives a limit to a ranking in the view.
+	IsSettled bool
 
+	free       *[]*expr.Expr // the result of outer, once it is known
 	optimized  *Query
 	isPruned   bool
 	isRevealed bool
@@ -245,7 +251,7 @@ func (n *Node) Free() (free []*expr.Expr) {
 		for _, in := range n.In {
 			visit(in)
 		}
-		for _, e := range n.Uses() {
+		for _, e := range append(n.Uses(), n.View.outer()...) {
 			e.Walk(func(e *expr.Expr) {
 				if e.Op == expr.OpColumn && !own[e.Column] {
 					free = append(free, e)
@@ -256,6 +262,30 @@ func (n *Node) Free() (free []*expr.Expr) {
 	}
 	visit(n)
 	return free
+}
+
+// outer returns the columns of outer queries that a view reads, each once. The view may be nil.
+func (v *View) outer() []*expr.Expr {
+	if v == nil || v.Name != "" {
+		return nil
+	}
+	if v.free == nil {
+		v.free = new([]*expr.Expr)
+		if v.Node.Free() != nil {
+			*v.free = Unique(v.Node.Where(v.Hidden...).Free())
+		}
+	}
+	return *v.free
+}
+
+// Unique returns expressions without their repetitions.
+func Unique(all []*expr.Expr) (unique []*expr.Expr) {
+	for _, e := range all {
+		if !slices.ContainsFunc(unique, e.Equal) {
+			unique = append(unique, e)
+		}
+	}
+	return unique
 }
 
 // Has reports whether f is true for a node of the tree.
