@@ -30,14 +30,15 @@ type block struct {
 	clause string
 	allows parts
 
-	aggregates []*rel.Call
-	results    []*expr.Expr // their columns
-	deferred   []*deferred
-	collectors []collector
-	expansion  *rel.Node    // of the set-returning function in the list of SELECT; may be nil
-	wanted     []*expr.Expr // all that is computed behind the window functions
-	windows    map[string]*ast.WindowDef
-	isTest     map[*ast.SubLink]bool // subqueries for which NULL is equivalent to false
+	aggregates   []*rel.Call
+	results      []*expr.Expr // their columns
+	groupingSets groupingSets
+	deferred     []*deferred
+	collectors   []collector
+	expansion    *rel.Node    // of the set-returning function in the list of SELECT; may be nil
+	wanted       []*expr.Expr // all that is computed behind the window functions
+	windows      map[string]*ast.WindowDef
+	isTest       map[*ast.SubLink]bool // subqueries for which NULL is equivalent to false
 }
 
 // A scope has the names that expressions see.
@@ -153,8 +154,9 @@ func (b *block) hook(n *ast.Node) *expr.Expr {
 	case isRowComparison(n.GetAExpr()):
 		allow(subqueries, "a subquery")
 		return b.remember(n, b.rowComparison(n.GetAExpr()))
-	case n.GetGroupingSet() != nil || n.GetGroupingFunc() != nil:
-		fault.Refuse(b.at(n), "GROUPING SETS, ROLLUP or CUBE", "combine a query for each grouping with UNION ALL")
+	case n.GetGroupingFunc() != nil:
+		allow(aggregates, "GROUPING")
+		return b.groupingCall(n.GetGroupingFunc())
 	case n.GetSqlvalueFunction() != nil:
 		return b.clockKeyword(n.GetSqlvalueFunction())
 	case n.GetTypeCast() != nil:
@@ -178,7 +180,7 @@ func (b *block) hook(n *ast.Node) *expr.Expr {
 		return b.remember(n, b.setCall(f))
 	case timeFuncs[funcName(f)] != "":
 		fault.Throw(b.at(n), "%s belongs in FROM; write %s", funcName(f), timeFuncs[funcName(f)])
-	case isRank(funcName(f)) || isOffset(funcName(f)):
+	case isWindowFunc(funcName(f)):
 		fault.Throw(b.at(n), "%s is a window function; add OVER (ORDER BY ...)", funcName(f))
 	}
 	return nil

@@ -74,28 +74,20 @@ func (b *block) aggregate(f *ast.FuncCall) *expr.Expr {
 	return b.results[len(b.results)-1]
 }
 
-// groupKeys binds GROUP BY.
-func (b *block) groupKeys(nodes []*ast.Node, q rel.Query) (keys []*expr.Expr) {
-	for _, n := range nodes {
-		if list := n.GetRowExpr(); list != nil {
-			keys = append(keys, b.groupKeys(list.Args, q)...)
-			continue
-		}
-		if n.GetGroupingSet().GetKind() == ast.GroupingSetKind_GROUPING_SET_EMPTY {
-			continue
-		}
-		key := b.output(n, q, "GROUP BY")
-		after := rel.ColumnsOf(b.results...)
-		for _, d := range b.deferred {
-			after[d.column.Column] = d.part == windowCalls || slices.ContainsFunc(d.args, after.Touch)
-		}
-		if after.Touch(key) {
-			fault.Throw(b.at(n),
-				"an aggregate or window function cannot be in GROUP BY; compute it in a subquery in FROM")
-		}
-		keys = append(keys, key)
+// groupKey binds an expression of GROUP BY.
+func (b *block) groupKey(n *ast.Node, q rel.Query) *expr.Expr {
+	key := b.output(n, q, "GROUP BY")
+	after := rel.ColumnsOf(b.results...)
+	for _, c := range b.groupingSets.calls {
+		after.Add(c.column)
 	}
-	return keys
+	for _, d := range b.deferred {
+		after[d.column.Column] = d.part == windowCalls || slices.ContainsFunc(d.args, after.Touch)
+	}
+	if after.Touch(key) {
+		fault.Throw(b.at(n), "an aggregate or window function cannot be in GROUP BY; compute it in a subquery in FROM")
+	}
+	return key
 }
 
 // grouping returns a Group without an input and without aggregates.
@@ -129,8 +121,9 @@ func (b *block) group(keys []*expr.Expr, following ...[]*expr.Expr) {
 		g.At = cmp.Or(all[0].At, g.At)
 	}
 	g.Calls, g.New = b.aggregates, append(g.New, b.results...)
+	common, _ := rel.Split(keys, b.groupingSets.isCommon)
 	for _, c := range g.Calls {
-		b.orderCall(c, keys)
+		b.orderCall(c, common)
 	}
 	b.ordering = b.ordering.Lost("GROUP BY")
 	if keys == nil {
@@ -146,19 +139,22 @@ func (b *block) group(keys []*expr.Expr, following ...[]*expr.Expr) {
 	input := b.node.Columns()
 	rewrite := func(e *expr.Expr) *expr.Expr {
 		isInput := e.Op == expr.OpColumn && input[e.Column]
-		if e.Op != expr.OpConst && slices.ContainsFunc(g.Exprs, e.Equal) || isInput && b.dependsOn(e, keys) {
+		if e.Op != expr.OpConst && slices.ContainsFunc(g.Exprs, e.Equal) || isInput && b.dependsOn(e, common) {
 			return expr.Column(b.addKey(g, e).Column, e.Type, e.At)
 		}
 		if isInput {
 			fault.Throw(e.At,
 				"this column has several values in a group; add it to GROUP BY, or use it in an aggregate")
 		}
-		return nil
+		return b.groupingValue(e)
 	}
 	for _, list := range following {
 		for i, e := range list {
 			list[i] = e.Replace(rewrite)
 		}
+	}
+	if b.groupingSets.number != nil {
+		b.applySets(g)
 	}
 	b.add(g)
 }

@@ -2,8 +2,9 @@ package bind
 
 import (
 	"fmt"
+	"maps"
 	"slices"
-	"time"
+	"strings"
 
 	"github.com/sqlc-dev/oliphant/ast"
 	"google.golang.org/protobuf/proto"
@@ -15,21 +16,17 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
-// Bits of WindowDef.FrameOptions, as PostgreSQL's parser sets them.
-const (
-	frameIsGiven     = 1 << 0
-	frameRows        = 1 << 2
-	frameGroups      = 1 << 3
-	frameFromStart   = 1 << 5
-	frameFromCurrent = 1 << 9
-	frameToCurrent   = 1 << 10
-	frameExcludes    = 7 << 15
-)
-
 func isRank(name string) bool { return name == "row_number" || name == "rank" || name == "dense_rank" }
 
-func isOffset(name string) bool {
-	return name == "lag" || name == "first_value" || name == "last_value"
+// windowFuncs has the least and the most arguments of the window functions that are no aggregates.
+var windowFuncs = map[string][2]int{
+	"row_number": {}, "rank": {}, "dense_rank": {}, "percent_rank": {}, "cume_dist": {}, "ntile": {1, 1},
+	"lag": {1, 3}, "lead": {1, 3}, "first_value": {1, 1}, "last_value": {1, 1}, "nth_value": {2, 2},
+}
+
+func isWindowFunc(name string) bool {
+	_, ok := windowFuncs[name]
+	return ok
 }
 
 func (b *block) namedWindow(name string, at fault.Pos) *ast.WindowDef {
@@ -54,38 +51,59 @@ func (b *block) inherit(w *ast.WindowDef) *ast.WindowDef {
 	return w
 }
 
-// over binds a window function. Whether its input allows it is known only when the query is lowered.
+// over binds a window function.
 func (b *block) over(f *ast.FuncCall) *expr.Expr {
 	const allows = subqueries | aggregates
 	name, at, w := funcName(f), b.at(f), b.inherit(f.Over)
 	if w.Name != "" {
 		w = b.namedWindow(w.Name, at)
 	}
-	if f.AggDistinct || f.AggOrder != nil || f.AggFilter != nil && (isRank(name) || isOffset(name)) {
+	if f.AggDistinct || f.AggOrder != nil || f.AggFilter != nil && isWindowFunc(name) {
 		fault.Throw(at, "%s with OVER takes only plain arguments; remove the other words", name)
 	}
 	bindKey := func(n *ast.Node) *expr.Expr { return b.known(b.bind(n, "OVER", allows)) }
 	n := b.top(apply(w.PartitionClause, bindKey), b.order(w.OrderClause, bindKey), rel.NoLimit, at)
 	switch {
-	case isRank(name) && f.Args == nil:
+	case isAggregate(name):
+		c := b.call(f, allows)
+		if c.Fold != nil {
+			c.Order = n.Order
+		}
+		return b.framedCall(n, w, c)
+	case !isWindowFunc(name) || len(f.Args) < windowFuncs[name][0] || len(f.Args) > windowFuncs[name][1]:
+		fault.Refuse(at, fmt.Sprintf("the window function %s with %d arguments", name, len(f.Args)),
+			"use an aggregate, or one of: "+strings.Join(slices.Sorted(maps.Keys(windowFuncs)), ", "))
+	case isRank(name):
 		n.Rank = name
 		return b.later(windowCalls, n.New[0], n.Uses(), func(args []*expr.Expr) {
 			n.Exprs, n.Order = args[:len(n.Exprs)], resort(n.Order, args[len(n.Exprs):])
 			b.addTop(n, "row_number()")
 		})
-	case name == "lag":
-		return b.lag(n, f, allows)
-	case isOffset(name) && len(f.Args) == 1:
-		return b.overCall(n, b.frame(w), stepCall(name, bindKey(f.Args[0]), at))
-	case !isAggregate(name):
-		fault.Refuse(at, fmt.Sprintf("the window function %s with %d arguments", name, len(f.Args)),
-			"use row_number(), rank(), dense_rank(), lag, first_value, last_value or an aggregate")
 	}
-	c := b.call(f, allows)
-	if c.Fold != nil {
-		c.Order = n.Order
+	return b.windowFunc(n, w, f, b.bindAll(f.Args, name, allows))
+}
+
+// windowFunc binds a window function that is neither an aggregate nor a ranking.
+func (b *block) windowFunc(like *rel.Node, w *ast.WindowDef, f *ast.FuncCall, args []*expr.Expr) *expr.Expr {
+	c := &rel.Call{At: like.At, Func: aggregate.Func{Name: funcName(f), Type: row.Type{Kind: row.Float8}}}
+	switch c.Name {
+	case "lag", "lead":
+		return b.neighbor(like, c.Name, args)
+	case "first_value", "last_value":
+		return b.framedCall(like, w, stepCall(c.Name, b.known(args[0]), c.At))
+	case "nth_value":
+		c = stepCall(c.Name, b.known(args[0]), c.At)
+		c.Args, c.Extent = append(c.Args, b.x.Cast(args[1], intType, expr.Implicit)), b.extent(w, like.Order)
+	case "ntile":
+		c = stepCall(c.Name, expr.Const(b.constant(f.Args[0], "ntile", intType), intType, c.At), c.At)
 	}
-	return b.overCall(n, b.frame(w), c)
+	return b.overCall(like, rel.NoFrame, c)
+}
+
+// framedCall is overCall with the frame of a window.
+func (b *block) framedCall(like *rel.Node, w *ast.WindowDef, c *rel.Call) *expr.Expr {
+	c.Extent = b.extent(w, like.Order)
+	return b.overCall(like, b.frame(w, like.Order), c)
 }
 
 // stepCall returns a call that the steps know by its name.
@@ -93,22 +111,23 @@ func stepCall(name string, arg *expr.Expr, at fault.Pos) *rel.Call {
 	return &rel.Call{At: at, Func: aggregate.Func{Name: name, Args: []*expr.Expr{arg}, Type: arg.Type}}
 }
 
-// lag binds lag(value, n, otherwise) as the first value of a frame of n+1 rows, if that is full.
-func (b *block) lag(n *rel.Node, f *ast.FuncCall, allows parts) *expr.Expr {
-	args, back := b.bindAll(f.Args, "lag", allows), row.IntOf(1)
-	if len(args) > 1 {
-		back = b.constant(f.Args[1], "the offset of lag", row.Type{Kind: row.Int4})
+// neighbor binds lag or lead. A lag by a constant n is the first value of a frame of n+1 rows, if that is full.
+func (b *block) neighbor(n *rel.Node, name string, args []*expr.Expr) *expr.Expr {
+	value := b.known(args[0])
+	args = append(args, []*expr.Expr{smallInteger(1), null(value.Type)}[len(args)-1:]...)
+	offset, otherwise := b.x.Cast(args[1], intType, expr.Assignment), args[2]
+	if back := offset.Value; name == "lag" && offset.Op == expr.OpConst && !back.IsNull() && back.N >= 0 {
+		over := func(c *rel.Call) *expr.Expr {
+			c.Extent = rel.Extent{Start: rel.Bound{Unit: rel.Rows, Offset: -back.N}, End: rel.Bound{Unit: rel.Rows}}
+			return b.overCall(n, rel.Frame{IsRows: true, Before: back.N}, c)
+		}
+		isFull := b.x.Call(">", n.At, over(b.count(n.At)), integer(back.N))
+		return b.x.Call(expr.OpCase, n.At, isFull, over(stepCall("first_value", value, n.At)), otherwise)
 	}
-	if len(args) == 0 || len(args) > 3 || back.N < 0 || back.IsNull() {
-		fault.Refuse(n.At, "this form of lag", "write lag(value [, offset of 0 or more [, default]])")
-	}
-	frame, value := rel.Frame{IsRows: true, Before: back.N}, b.known(args[0])
-	otherwise := null(value.Type)
-	if len(args) == 3 {
-		otherwise = args[2]
-	}
-	isFull := b.x.Call(">", n.At, b.overCall(n, frame, b.count(n.At)), integer(back.N))
-	return b.x.Call(expr.OpCase, n.At, isFull, b.overCall(n, frame, stepCall("first_value", value, n.At)), otherwise)
+	t := b.x.Common(name, n.At, value, otherwise)
+	c := stepCall(name, b.x.Cast(value, t, expr.Implicit), n.At)
+	c.Args = append(c.Args, offset, b.x.Cast(otherwise, t, expr.Implicit))
+	return b.overCall(n, rel.NoFrame, c)
 }
 
 // overCall returns the column of a call with the partition and order of a node. Calls with the same window share an
@@ -139,6 +158,10 @@ func (b *block) overCall(like *rel.Node, frame rel.Frame, c *rel.Call) *expr.Exp
 			return
 		}
 		b.orderCall(c, n.Exprs)
+		if len(n.Order) == 0 && !c.Collects() { // as for lag(x) OVER () on a sorted subquery
+			c.Order = b.inherited(c.Name, c.At, n.Exprs, nil)
+			c.Inherited = len(c.Order)
+		}
 		if o := b.node; o.Kind != rel.Over || o.Frame != frame ||
 			!slices.EqualFunc(o.Exprs, n.Exprs, (*expr.Expr).Equal) ||
 			!slices.EqualFunc(o.Order, n.Order, rel.Sort.Equal) ||
@@ -165,37 +188,4 @@ func (b *block) overPartition(partition []*expr.Expr, c *rel.Call, column *expr.
 	for i, key := range keys {
 		b.node.Cond = append(b.node.Cond, b.x.Call(expr.OpNotDistinct, c.At, partition[i], key))
 	}
-}
-
-func (b *block) frame(w *ast.WindowDef) rel.Frame {
-	f := rel.Frame{IsRows: w.FrameOptions&frameRows != 0}
-	switch bits := w.FrameOptions; {
-	case bits&frameToCurrent == 0 || bits&(frameGroups|frameExcludes) != 0:
-		fault.Refuse(b.at(w), "this frame", "use ROWS or RANGE BETWEEN ... PRECEDING AND CURRENT ROW")
-	case bits&frameFromStart != 0:
-		f.Before = rel.NoLimit
-	case bits&frameFromCurrent != 0:
-		f.Before = -1
-		if f.IsRows || len(w.OrderClause) == 1 {
-			f.Before = 0
-		}
-	case f.IsRows:
-		v := b.constant(w.StartOffset, "a frame", bigintType)
-		f.Before = v.N
-		if v.IsNull() {
-			f.Before = -1
-		}
-	case len(w.OrderClause) != 1:
-		f.Before = -1
-	default:
-		f.Before = b.span(w.StartOffset, "a frame", 0)
-		if _, days, _ := b.constant(w.StartOffset, "a frame", intervalType).Interval(); days != 0 &&
-			b.Zone != time.UTC {
-			fault.Refuse(b.at(w.StartOffset), "a frame of days under SET timezone", "give it in hours")
-		}
-	}
-	if f.Before < 0 {
-		fault.Refuse(b.at(w), "this frame", "use ROWS with 0 or more, or RANGE with the event time alone in ORDER BY")
-	}
-	return f
 }

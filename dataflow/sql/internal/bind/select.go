@@ -129,8 +129,8 @@ func (b *block) plain(s *ast.SelectStmt) rel.Query {
 		order, q.Exprs = resort(order, b.twinsAmong(on, rel.Sorted(order))), b.twinsAmong(on, q.Exprs)
 	}
 
-	if s.GroupClause != nil || s.HavingClause != nil || b.aggregates != nil {
-		keys := b.groupKeys(s.GroupClause, q)
+	if s.GroupClause != nil || s.HavingClause != nil || b.aggregates != nil || b.groupingSets.calls != nil {
+		keys := b.groupKeys(s, q)
 		sorted := rel.Sorted(order)
 		b.groupTwins(keys, q.Exprs, having, sorted, on)
 		q.Key = positions(keys, q.Exprs)
@@ -232,6 +232,8 @@ func title(n *ast.Node) (name string, isKept bool) {
 		return or(n.CaseExpr.Defresult, "case")
 	case *ast.Node_SqlvalueFunction:
 		name = keywordOf(n.SqlvalueFunction)
+	case *ast.Node_GroupingFunc:
+		name = "grouping"
 	case *ast.Node_CoalesceExpr:
 		name = "coalesce"
 	case *ast.Node_AArrayExpr:

@@ -6,7 +6,6 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/aggregate"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
-	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/steps"
 )
@@ -94,20 +93,6 @@ func (g grouping) output(s *step, from steps.Stream) stream {
 
 func (f *Flow) top(n *rel.Node, in stream) stream {
 	closer, showsRank := in.closerOf(n.Exprs), n.Needed[n.New[0].Column]
-	if n.Limit == rel.NoLimit && !showsRank {
-		return in
-	}
-	if n.Limit == rel.NoLimit && closer == nil {
-		if !isByTime(n, in) {
-			fault.Refuse(n.At, n.Rank+"() without a limit", "select it in a subquery, and add a condition such as "+
-				"WHERE rank <= 10; or partition by a window, or order by event time")
-		}
-		o := n.On(n.In...)
-		o.Calls, o.Frame = []*rel.Call{{Func: aggregate.Func{Name: n.Rank}}},
-			rel.Frame{IsRows: true, Before: rel.NoLimit}
-		return f.over(o, in)
-	}
-
 	columns := in.needed(n.Needed)
 	query := fmt.Sprintf("%s from %d to %d", n.Rank, n.Offset+1, n.Limit) +
 		in.list("with", columns) + in.list("by", n.Exprs) + in.order(n.Order) + in.mode() + closer.String()
@@ -139,50 +124,5 @@ func (f *Flow) top(n *rel.Node, in stream) stream {
 	for _, c := range columns {
 		closer.apply(&out, c, in, c)
 	}
-	return out
-}
-
-// isByTime reports whether the order of a node begins with event time.
-func isByTime(n *rel.Node, in stream) bool {
-	if len(n.Order) == 0 || n.Order[0].Descending {
-		return false
-	}
-	_, ok := in.timing(n.Order[0].Expr)
-	return ok
-}
-
-func (f *Flow) over(n *rel.Node, in stream) stream {
-	if n.Calls == nil {
-		return in
-	}
-	const remedy = "join each row with those of its frame, and use GROUP BY"
-	if in.updates {
-		fault.Refuse(n.At, "a frame of OVER on rows that update", remedy)
-	}
-	if len(n.Order) == 0 || n.Order[0].Descending {
-		fault.Refuse(n.At, "a frame of OVER without an ascending order by event time", remedy)
-	}
-	in = f.retime(n, in, n.Order[0].Expr, "OVER")
-	columns, frame := in.needed(n.Needed), fmt.Sprintf(" %d microseconds", n.Frame.Before)
-	if n.Frame.IsRows {
-		frame = fmt.Sprintf(" %d rows", n.Frame.Before)
-	}
-	window := " over" + frame + in.list("by", n.Exprs) + in.order(n.Order)
-	s := f.step(n.At, "over", in.calls(n.Calls)+window+in.list("with", columns), in)
-	isEndless := n.Frame.Before == rel.NoLimit
-	d := &steps.Over{
-		Query: s.query, Order: n.Order, Frame: n.Frame, Aggregates: steps.NewAggregates(n.Calls, !isEndless),
-	}
-	if len(n.Exprs) > 0 && (n.Frame.IsRows || isEndless) || isEndless && d.Aggregates.KeepsValues() {
-		s.unbounded(in.grows,
-			"a frame for each key of %[1]s for ever; if new keys keep coming, use RANGE interval PRECEDING")
-	}
-	values := slices.Concat(rel.Sorted(n.Order), d.Aggregates.Inputs, columns)
-	out := s.output(d.Add(s.keyed(in, "in", n.Exprs, values), s.name, s.timed()))
-	out.carry(in, columns, 0, 0)
-	for i, c := range n.Calls {
-		out.add(n.New[i], in.call(c)+window)
-	}
-	s.checked(&out)
 	return out
 }

@@ -67,6 +67,9 @@ func (f *Flow) Write(sinks ...*rel.Sink) {
 }
 
 func (f *Flow) lower(n *rel.Node) stream {
+	if isAnalytic(n) {
+		return f.analytics(n)
+	}
 	n = n.Checked()
 	switch n.Kind {
 	case rel.Unit:
@@ -85,8 +88,6 @@ func (f *Flow) lower(n *rel.Node) stream {
 	switch s := f.lower(n.In[0]); n.Kind {
 	case rel.Top:
 		return f.top(n, s)
-	case rel.Over:
-		return f.over(f.paired(n), s)
 	case rel.Window:
 		return f.window(n, s)
 	case rel.Dedupe:

@@ -98,12 +98,6 @@ func (s Sort) Equal(o Sort) bool {
 	return s.Expr.Equal(o.Expr) && s.Descending == o.Descending && s.NullsFirst == o.NullsFirst
 }
 
-// A Frame has the rows from some rows or microseconds before a row up to that row, or up to its last peer.
-type Frame struct {
-	IsRows bool
-	Before int64 // may be NoLimit
-}
-
 // A Call is an aggregate or a window function. The steps know those without code by their names.
 type Call struct {
 	aggregate.Func
@@ -116,6 +110,8 @@ type Call struct {
 	Inherited int
 	// Peers has the arguments of all calls that collect the rows of its window, which may be in other nodes.
 	Peers []*expr.Expr
+	// Extent is the frame of a window function.
+	Extent Extent
 }
 
 // Inputs returns the arguments, the expressions of the order, and the filter.
