@@ -16,6 +16,8 @@ func init() {
 	grammar["timed"] = []string{
 		"<due> <op> now()", "now() - <due> <op> interval '300 ms'", "<tick> <op> @.b",
 		"now() BETWEEN <due> AND <due> + interval '1 s'", "<due> > date_trunc('second', now())",
+		"(<due> > now() OR <due> < now() - interval '1 s')",
+		"(CASE WHEN @.a < 3 THEN now() <= <due> + interval '1 s' ELSE false END AND <due> <= now())",
 	}
 	grammar["test"] = append(grammar["test"], "<timed>")
 	grammar["on"] = append(grammar["on"], "<equal> AND <due> <op> now() - ^.a * interval '100 ms'")

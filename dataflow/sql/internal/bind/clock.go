@@ -13,6 +13,7 @@ import (
 // clockKinds has the types of the keywords that read the clock.
 var clockKinds = map[string]row.Kind{
 	"current_date": row.Date, "current_timestamp": row.Timestamptz, "localtimestamp": row.Timestamp,
+	"localtime": row.Time,
 }
 
 func keywordOf(f *ast.SQLValueFunction) string {
