@@ -46,6 +46,13 @@ paths.install := *go.mod go.work docs/start/install.md test/kit/pin test/system/
 deep/install:
 	$(WITH_SERVERS) $(PART) 'go test -tags servers $(SLOW) ./test/system/install -long'
 
+PARTS += sql-tables
+about.sql-tables := Follow and keep tables of PostgreSQL that have no key, through kills
+paths.sql-tables := dataflow/postgres dataflow/internal/changes cluster/cmd/flyball-sql/internal/connect
+deep/sql-tables:
+	$(WITH_SERVERS) $(PART) \
+		'go test -C cluster/cmd/flyball-sql $(SLOW) -run "Bag|Target|UpdatesKeepWorking" . ./internal/connect -long'
+
 # Other builds and modules.
 
 PARTS += platforms

@@ -186,7 +186,7 @@ func TestDrawnQueries(t *testing.T) {
 					d.queries = 1 + d.IntN(3)
 					queries[name], since[name] = d.expand(symbol, d.alias(), d.alias()), first
 					j.exec("CREATE VIEW " + name + " AS " + forJudge.Replace(queries[name]))
-					script, names = script+sinkOf(name, queries[name]), append(names, name)
+					script, names = script+drawnSinkOf(len(queries), name, queries[name]), append(names, name)
 				}
 				return names
 			}

@@ -19,8 +19,17 @@ const portion = 4096
 // sweepSlot keeps the deletions of a sweep apart from the changes of the same transaction.
 const sweepSlot = -1
 
+// longKeys is the query of StagedKeys for keys of any length. A piece has about a MiB.
+const longKeys = `
+SELECT min(n), convert_to(array_agg(k)::text, 'UTF8') FROM (
+	SELECT n, k, sum(octet_length(k)) OVER (ROWS UNBOUNDED PRECEDING) >> 20 AS piece
+	FROM (SELECT n, ROW(%s)::text AS k FROM %s WHERE NOT deletes OFFSET 0) s) s GROUP BY piece`
+
 // StagedKeys returns a query for the keys of the upserts in the stage, in pieces. Each has a number and a bytea.
 func (p *Plan) StagedKeys() string {
+	if p.isHashed() {
+		return fmt.Sprintf(longKeys, p.stagedKey(), p.stage)
+	}
 	return fmt.Sprintf("SELECT min(n), convert_to(array_agg(ROW(%s))::text, 'UTF8') FROM %s WHERE NOT deletes "+
 		"GROUP BY n / %d", p.stagedKey(), p.stage, portion)
 }

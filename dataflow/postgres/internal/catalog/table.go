@@ -36,8 +36,9 @@ type properties struct {
 	HasChildren  bool // by inheritance
 	IsOwned      bool
 	KeyNumbers   []int16
-	IsDeferrable bool // the primary key
-	IsSubscribed bool // a subscription writes it
+	IsDeferrable bool   // the primary key
+	IsSubscribed bool   // a subscription writes it
+	Replicator   string // an installed extension that replicates no table with REPLICA IDENTITY FULL, or ""
 }
 
 // A Leaf is a table that stores rows.
@@ -71,7 +72,8 @@ SELECT relreplident, relpersistence = 'p',
 		AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END), '{}'),
 	relreplident <> 'i' AND EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisprimary
 		AND NOT indimmediate),
-	EXISTS (SELECT FROM pg_catalog.pg_subscription_rel WHERE srrelid = c.oid)
+	EXISTS (SELECT FROM pg_catalog.pg_subscription_rel WHERE srrelid = c.oid),
+	(SELECT coalesce(min(extname::text), '') FROM pg_catalog.pg_extension WHERE extname IN ('pglogical', 'pgactive'))
 FROM pg_catalog.pg_class c WHERE oid = $1`
 
 // The function pg_partition_tree would lock each partition. One that was attached has no column that has been inherited
@@ -283,6 +285,9 @@ func (t *Table) obstacle() string {
 func (t *Table) orWholeRows() string {
 	if obstacle := t.obstacle(); obstacle != "" {
 		return ". REPLICA IDENTITY FULL would make its updates fail while " + obstacle
+	}
+	if t.Replicator != "" && len(t.Key) > 0 {
+		return ". REPLICA IDENTITY FULL would hide its key from the extension " + t.Replicator
 	}
 	if t.IsSubscribed && slices.ContainsFunc(t.Leaves, func(l Leaf) bool { return l.Identity == 'i' }) {
 		return ". REPLICA IDENTITY FULL would take the index from the subscription that writes it"

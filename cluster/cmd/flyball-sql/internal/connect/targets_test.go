@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
 
@@ -167,4 +168,50 @@ func (s site) follow(err error, words ...string) {
 	_, statements, _ := strings.Cut(err.Error(), "run: ")
 	statements, _, _ = strings.Cut(statements, "\n")
 	s.sql(statements)
+}
+
+// TestTargetTypes keeps values that have no equality or several forms, behind a pooler.
+func TestTargetTypes(t *testing.T) {
+	long.Only(t)
+	const table = `CREATE TYPE "Mood" AS ENUM ('b', 'a'); CREATE TABLE t (id int, m "Mood", c citext, j json, js json[],
+		p point, f float8, i interval, ch char(3), ip inet, at timestamptz, doc jsonb)`
+	s := newSite(t, "CREATE EXTENSION citext;"+table+`; ALTER TABLE t REPLICA IDENTITY FULL;
+		INSERT INTO t SELECT i, 'a', 'Bob', '{"a":  1}', '{1,2}', '(1,2)', (ARRAY['NaN', 'inf', '-0'])[i % 3 + 1]::float8,
+			'1 day', 'a', '::1', now(), '[1, 1, 1.0]' FROM generate_series(1, 12) i;
+		INSERT INTO t (id) VALUES (20), (20)`)
+	s.add("pooled", pgserver.StartPooler(t, s.db).URL)
+	s.add("password", pgserver.Password)
+	queries := map[string]string{
+		"bag":      "SELECT m, c, j, js, p, f, i, ch, ip, at, doc FROM t",
+		"elements": "SELECT id, e FROM (SELECT DISTINCT id, doc FROM t) d, jsonb_array_elements(doc) e",
+		"keyed":    "SELECT DISTINCT ON (m, c, i, ch) m, c, i, ch, ip, j FROM t ORDER BY 1, 2, 3, 4, id",
+		"nans":     "SELECT f - f AS d, ARRAY[-f] AS fs FROM t",
+		"signs":    "SELECT f - f AS d FROM t",
+		"unhashed": "SELECT js FROM t",
+	}
+	s.must(s.start("CREATE TYPE point; CREATE TYPE inet;" + table + inSite + ");" +
+		strings.ReplaceAll(results(queries), "/url", "/pooled', password = '@$DIR/password")))
+	for _, change := range []string{
+		"", `UPDATE t SET c = 'bob', i = '24 h', j = '{"a": 1}' WHERE id < 5`, "DELETE FROM t WHERE id % 2 = 0 OR f = 'NaN'",
+	} {
+		s.sql(change)
+		s.awaitResults(queries)
+	}
+}
+
+// TestBagWithRefusedRows writes the other rows of a commit when a table refuses some.
+func TestBagWithRefusedRows(t *testing.T) {
+	long.Only(t)
+	s := newSite(t, itemTable+`CREATE TABLE bag (a int CHECK (a <> 2));
+		CREATE TABLE hashed (LIKE bag INCLUDING ALL, n bigint); CREATE TABLE nulls (LIKE hashed INCLUDING ALL, UNIQUE (a))`)
+	const counts = "SELECT a, count(*) AS n FROM items GROUP BY 1"
+	queries := map[string]string{"bag": "SELECT a FROM items", "hashed": counts, "nulls": counts}
+	s.must(s.start(itemSource + strings.ReplaceAll(results(queries), "others", "on_error = 'drop', others")))
+	for table, query := range queries {
+		queries[table] = "SELECT * FROM (" + query + ") q WHERE a IS DISTINCT FROM 2"
+	}
+	for _, change := range []string{"", "DELETE FROM items WHERE id < 9", "UPDATE items SET a = 2 WHERE a IS NULL"} {
+		s.sql(change)
+		s.awaitResults(queries)
+	}
 }

@@ -82,7 +82,7 @@ func (r *relation) table() Table {
 // The options of an import that only some of its tables take.
 var (
 	sourceOptions = []string{"feed", "publication", "auto_reread", "reread", "fixed_keys", "max_transaction_wait"}
-	sinkOptions   = []string{"others", "early_results"}
+	sinkOptions   = []string{"others", "create", "early_results"}
 )
 
 // declaration returns the CREATE TABLE of a table.
