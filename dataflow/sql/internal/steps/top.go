@@ -101,7 +101,8 @@ func (t *top) Process(c *context, in Change) error {
 	if !matters {
 		return nil
 	}
-	if must(t.fresh.Len(c)) == 0 {
+	waiting := int64(must(t.fresh.Len(c)))
+	if waiting == 0 {
 		if t.Closing != nil && !found && !t.Closing.open(c) {
 			return nil
 		}
@@ -109,7 +110,27 @@ func (t *top) Process(c *context, in Change) error {
 	} else if !t.Appends {
 		return nil
 	}
-	return t.fresh.Append(c, item{string(t.buf), cut, 1})
+	check(t.fresh.Append(c, item{string(t.buf), cut, 1}))
+	// Ties can keep any number of rows, so they are sorted only when that number is a power of two.
+	if waiting++; waiting/4 >= t.Limit && waiting&(waiting-1) == 0 && t.Limit > 0 {
+		return t.thin(c, best)
+	}
+	return nil
+}
+
+// thin drops the fresh rows that other fresh ones push beyond the limit, and tightens the bound for further rows. So
+// memory does not grow with the time between barriers.
+func (t *top) thin(c *context, best ranking) error {
+	isFull := t.rank(c, ranking{})
+	for _, it := range t.now {
+		check(t.fresh.Append(c, it))
+	}
+	if !isFull {
+		return nil
+	}
+	last := t.now[len(t.now)-1]
+	best.Last = last.Key[:last.Cut]
+	return t.best.Set(c, best)
 }
 
 // A ranker counts ranks.

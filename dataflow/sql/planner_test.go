@@ -1,0 +1,127 @@
+package sql_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
+)
+
+const secondPlanner = "SET planner = 2;"
+
+// TestPlans checks that the rules of planner 2 apply. Their results are checked by TestDrawnQueries.
+func TestPlans(t *testing.T) {
+	t.Parallel()
+	const views = `
+		CREATE VIEW wide AS SELECT x.id, x.a, y.s, (SELECT count(*) FROM t2 WHERE b = x.id) AS n
+			FROM t1 x LEFT JOIN t2 y ON y.id = x.a;
+		CREATE VIEW live AS SELECT x.a, y.s FROM s1 x LEFT JOIN t2 y ON y.id = x.a;
+		CREATE VIEW tagged AS SELECT id, ARRAY[a, b] AS tags FROM t1;`
+	for _, c := range []struct{ query, want string }{
+		{"SELECT a FROM wide", "t1"},
+		{"SELECT s FROM wide", "join(t1 t2)"},
+		{"SELECT a FROM live", "join(s1 t2)"},
+		{"SELECT x.a FROM t1 x LEFT JOIN t2 y ON y.a = x.a", "join(t1 t2)"},
+		{"SELECT x.s, avg(y.n) FROM t1 x LEFT JOIN t2 y ON y.b = x.id GROUP BY x.id", "join(t1 group(t2))"},
+		{"SELECT x.s, avg(y.n) FROM t1 x JOIN t2 y ON y.a = x.id GROUP BY 1", "group(join(t1 group(t2)))"},
+		{"SELECT x.s, sum(1 / y.n) FROM t1 x JOIN t2 y ON y.a = x.id GROUP BY 1", "group(join(t1 t2))"},
+		{"SELECT x.s, sum(y.b::float8) FROM t1 x JOIN t2 y ON y.a = x.id GROUP BY 1", "group(join(t1 t2))"},
+		{"SELECT 1 FROM t1 x JOIN t1 y ON y.s = x.s JOIN t2 z ON z.a = x.id AND z.b = y.id", "join(join(t1 t2) t1)"},
+		{"SELECT 1 FROM t1 x, t1 y, t2 z WHERE y.s = x.s AND z.id = x.a AND z.b = y.id", "join(join(t1 t2) t1)"},
+		{"SELECT id FROM tagged WHERE EXISTS (SELECT FROM t2 WHERE id = ANY (tags))", "join(t1 join(group(t1) t2))"},
+		{"SELECT id FROM t1 WHERE a > (SELECT avg(a) FROM t1)", "threshold(t1 group(t1))"},
+		{"SELECT id FROM t1 x WHERE n <= 2 * (SELECT avg(n) FROM t2 WHERE s = x.s)", "threshold(t1 group(t2))"},
+	} {
+		g, err := newWorld(t).build(secondPlanner + drawnSchema + views + sinkOf("q", c.query))
+		if err != nil {
+			t.Fatal(err)
+		}
+		shapes := make([]string, len(g.Steps))
+		for i, s := range g.Steps {
+			var inputs []string
+			for _, in := range s.Inputs {
+				inputs = append(inputs, shapes[in.From])
+			}
+			shapes[i] = strings.Join(inputs, " ")
+			if inputs == nil {
+				shapes[i], _, _ = strings.Cut(s.Name, "/")
+			} else if s.VersionOf == "query" && s.Kind != "net" {
+				shapes[i] = s.Kind + "(" + shapes[i] + ")"
+			}
+		}
+		if got := shapes[len(shapes)-1]; got != c.want {
+			t.Errorf("%s\nhas the plan %s, want %s", c.query, got, c.want)
+		}
+	}
+}
+
+// TestChangeOfPlan changes the planner, and then gives an inlined view a second reader.
+func TestChangeOfPlan(t *testing.T) {
+	script := schema + "CREATE VIEW pairs AS SELECT k, a.v, b.v AS w FROM t a JOIN t b USING (k);" +
+		keyed("q", "SELECT k, max(v), count(*) FROM pairs GROUP BY k") + keyed("p", "SELECT k, max(v) FROM u GROUP BY k")
+	w := started(t, script)
+	w.add("u", "a|9")
+	w.add("t", "1|a|2", "2|a|3")
+	w.must(w.catchUp(0))
+	w.clear("q")
+	w.deploy(secondPlanner + script)
+	w.add("t", "3|a|4")
+	w.expect("q", "a|4|9")
+	w.clear("q")
+	w.deploy(secondPlanner + script + keyed("r", "SELECT k, sum(w) FROM pairs GROUP BY k"))
+	w.add("u", "a|1")
+	w.add("t", "DELETE 3|a|4")
+	w.expect("q", "a|3|4")
+	w.expect("r", "a|10")
+	w.expect("p", "a|9")
+}
+
+// TestLargeKeys grows the trees of a few keys to several levels, and empties them, through kills and evictions.
+func TestLargeKeys(t *testing.T) {
+	queries := []string{
+		"SELECT x.id, length(x.s), y.id AS y FROM t1 x FULL JOIN t2 y ON x.a = y.a AND x.b < y.b AND x.s > y.s",
+		"SELECT a, min(s), count(DISTINCT s), percentile_cont(0.5) WITHIN GROUP (ORDER BY b) FROM t1 GROUP BY a",
+		"SELECT percentile_disc(0.9) WITHIN GROUP (ORDER BY s DESC) FROM t1",
+		"SELECT id FROM t1 ORDER BY s, id LIMIT 20 OFFSET 5",
+		"SELECT id, length(s) FROM t1 WHERE b >= (SELECT avg(b) FROM t2)",
+		"SELECT id, r FROM (SELECT id, rank() OVER (PARTITION BY a ORDER BY b / 9) r FROM s1) x WHERE r <= 7",
+		"SELECT id, r FROM (SELECT id, dense_rank() OVER (ORDER BY b DESC) r FROM s1) x WHERE r = 2",
+		"SELECT b / 5 AS b FROM s1 ORDER BY 1 LIMIT 6 OFFSET 2",
+		// Other systems have had wrong results for these, by the same rules.
+		"SELECT count(*) FROM t2 c LEFT JOIN t1 o ON o.b = c.b",
+		"SELECT count(*), sum(2) FROM t2 c LEFT JOIN t1 o ON true",
+		"SELECT count(o.b) FROM t2 c LEFT JOIN t1 o ON o.b = c.b GROUP BY c.b HAVING count(o.b) >= 0",
+	}
+	j, r, script := newJudge(t, drawnSchema), rand.New(rand.NewPCG(*from, 0)), secondPlanner+drawnSchema
+	for i, query := range queries {
+		script += sinkOf("q"+strconv.Itoa(i), query)
+	}
+	rows := long.Cases(200, 200, 1000)
+	rowOf := func(id int) string {
+		return fmt.Sprint(id, "|", r.IntN(2), "|", r.IntN(100), "|0|", strings.Repeat("x", r.IntN(4)*r.IntN(300)), r.IntN(9))
+	}
+	j.start(script)
+	for round := range 6 {
+		for _, id := range r.Perm(rows)[:rows/2] {
+			j.add("t1", rowOf(id))
+			j.add("s1", rowOf(id))
+		}
+		for id := 0; id < rows && round == 4; id++ {
+			j.add("t1", "DELETE "+rowOf(id))
+		}
+		j.add("t2", rowOf(r.IntN(3)), rowOf(r.IntN(3)))
+		j.disturb(r, round, script)
+	}
+	j.must(j.end())
+	j.replay(func(checkpoint uint64, _ bool, sinks map[string]bag) {
+		for i, query := range queries {
+			name := "q" + strconv.Itoa(i)
+			if d := surplus(sinks[name], j.answer(name, query)); len(d) > 0 {
+				t.Fatalf("at checkpoint %d, %s has too many of %v", checkpoint, query, d)
+			}
+		}
+	})
+}
