@@ -57,6 +57,9 @@ var aggregates = map[string]struct {
 	"jsonb_agg": {1, jsonAgg}, "jsonb_object_agg": {2, jsonAgg},
 	"json_agg": {1, jsonTextAgg}, "json_object_agg": {2, jsonTextAgg},
 	"percentile_cont": {2, percentile}, "percentile_disc": {2, percentile}, "mode": {1, mode},
+	"bit_and": {1, bitwise}, "bit_or": {1, bitwise}, "bit_xor": {1, bitwise}, "any_value": {1, anyValue},
+	"corr": {2, regression}, "covar_pop": {2, regression}, "covar_samp": {2, regression},
+	"regr_slope": {2, regression}, "regr_intercept": {2, regression}, "regr_r2": {2, regression},
 }
 
 // Names returns the names of the aggregates that Bind accepts, sorted.
@@ -65,15 +68,13 @@ func Names() []string { return slices.Sorted(maps.Keys(aggregates)) }
 // remedy returns a substitute for an aggregate of PostgreSQL that is refused, or "".
 func remedy(name string) string {
 	switch name {
-	case "any_value", "range_agg", "range_intersect_agg":
+	case "range_agg", "range_intersect_agg":
 		return "use min or max"
-	case "bit_and", "bit_or", "bit_xor":
-		return "use bool_and, bool_or or count for each bit"
 	case "json_agg_strict", "jsonb_agg_strict", "xmlagg":
 		return "use json_agg or jsonb_agg, with FILTER"
 	}
 	switch {
-	case name == "corr" || strings.HasPrefix(name, "covar_") || strings.HasPrefix(name, "regr_"):
+	case strings.HasPrefix(name, "regr_"):
 		return "compute it from count, sum(x), sum(y), sum(x * y) and the variances"
 	case strings.HasPrefix(name, "json_object_agg_") || strings.HasPrefix(name, "jsonb_object_agg_"):
 		return "use jsonb_object_agg"
@@ -139,6 +140,9 @@ func boolean(c call) {
 		return row.BoolOf(a.N == a.Count || a.N > 0 && c.Name == "bool_or")
 	}
 }
+
+// anyValue takes the least value, in whatever order its type is stored.
+func anyValue(c call) { c.Type, c.Extreme = c.argType(), -1 }
 
 func extreme(c call) {
 	if c.kind != row.Bool && c.kind != row.UUID && !c.kind.IsJSON() {

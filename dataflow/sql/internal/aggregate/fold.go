@@ -12,7 +12,8 @@ import (
 
 func arrayAgg(c call) {
 	if c.kind == row.Array {
-		fault.Refuse(c.site.At, "array_agg of arrays", "use jsonb_agg")
+		matrixAgg(c)
+		return
 	}
 	expr.CheckElement(c.argType(), c.site.At)
 	c.Type = c.argType().Array()
@@ -23,6 +24,52 @@ func arrayAgg(c call) {
 			c.site.Limit(int64(len(b)))
 		}
 		v.S = string(b)
+		return v
+	}
+}
+
+// matrixAgg binds array_agg of arrays.
+func matrixAgg(c call) {
+	c.Type = c.binder.Matrix(c.argType(), c.site.At)
+	c.Fold = func(rows iter.Seq[[]row.Value]) row.Value {
+		var b []byte
+		separator, width := byte('{'), 0
+		for r := range rows {
+			n := len(row.Row(r[0].S).Values())
+			if n == 0 || b != nil && n != width {
+				fault.Throw(c.site.At, "array_agg needs arrays of one length that are neither empty nor NULL; "+
+					"use jsonb_agg")
+			}
+			b, separator, width = row.AppendText(append(b, separator), r[0], nil), ',', n
+			c.site.Limit(int64(len(b)))
+		}
+		if b == nil {
+			return row.Value{}
+		}
+		return row.Value{Kind: row.Opaque, S: string(b) + "}"}
+	}
+}
+
+// bitwise binds bit_and, bit_or and bit_xor.
+func bitwise(c call) {
+	if !c.kind.IsInt() {
+		return
+	}
+	c.Type = c.argType()
+	c.Fold = func(rows iter.Seq[[]row.Value]) (v row.Value) {
+		for r := range rows {
+			switch {
+			case r[0].IsNull():
+			case v.IsNull():
+				v = r[0]
+			case c.Name == "bit_and":
+				v.N &= r[0].N
+			case c.Name == "bit_or":
+				v.N |= r[0].N
+			default:
+				v.N ^= r[0].N
+			}
+		}
 		return v
 	}
 }

@@ -25,6 +25,10 @@ func numeric(n int64) row.Value { return row.Value{Kind: row.Numeric, N: n} }
 
 // sum binds sum and avg.
 func sum(c call) {
+	if c.kind == row.Time {
+		c.kind = row.Interval
+		c.cast(0, c.kind)
+	}
 	short := layout{mayBeShort: true}
 	switch isAvg, isExact := c.Name == "avg", c.kind.IsInt() || c.kind == row.Numeric; {
 	case isExact && isAvg:

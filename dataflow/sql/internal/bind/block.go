@@ -26,6 +26,8 @@ type block struct {
 	variables map[expr.ID]*expr.Expr // the values of the columns, in the outermost block of a function
 	phrases   []phrase
 
+	references func() map[reference]bool // those of the query that may be whole rows
+
 	// The expression that is being bound.
 	clause string
 	allows parts
@@ -52,6 +54,9 @@ type alias struct {
 	columns []named
 	key     []*expr.Expr // the primary key of a table
 	value   *expr.Expr   // the only column of a function, for which its name stands
+
+	isOptional bool       // an outer join may have no row of it
+	witness    *expr.Expr // a column that is NULL only then; may be nil
 }
 
 type named struct {

@@ -148,6 +148,7 @@ func (b *block) join(j *ast.JoinExpr, before scope) item {
 	right := b.item(j.Rarg, scope{
 		slices.Concat(before.aliases, left.aliases), slices.Concat(before.columns, left.columns),
 	})
+	left, right = b.optionalSides(j, left, right, before)
 	n := &rel.Node{Kind: rel.Join, Join: rel.Left, At: at, In: []*rel.Node{left.node, right.node}}
 	switch j.Jointype {
 	case ast.JoinType_JOIN_INNER:

@@ -9,7 +9,6 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
-	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
 // table returns the innermost table with a name.
@@ -22,7 +21,7 @@ func (b *block) table(name string, at fault.Pos) alias {
 				return a
 			}
 		}
-		if slices.ContainsFunc(o.columns, func(c named) bool { return c.name == name && c.Type.Kind == row.JSONB }) {
+		if slices.ContainsFunc(o.columns, func(c named) bool { return c.name == name && c.Type.Kind.IsJSON() }) {
 			fault.Throw(at, "%s is a column; read its fields as %[1]s->>'field'", name)
 		}
 	}
@@ -54,8 +53,10 @@ func (b *block) resolve(r *ast.ColumnRef) *expr.Expr {
 	switch {
 	case len(path) > 2:
 		fault.Refuse(at, "a name of three parts", "write table.column, and column->>'field' for a field of jsonb")
+	case name == "" && len(path) == 2:
+		return b.wholeRow(b.table(path[0], at), at)
 	case name == "":
-		fault.Refuse(at, "a whole row as a value", "list its columns")
+		fault.Throw(at, "* needs a table; add FROM")
 	case len(path) == 2:
 		candidates = b.table(path[0], at).columns
 	}
@@ -68,10 +69,8 @@ func (b *block) resolve(r *ast.ColumnRef) *expr.Expr {
 	}
 	for o := b; o != nil && len(path) == 1; o = o.parent {
 		for _, a := range o.aliases {
-			if a.name == name && a.value != nil {
-				return expr.Column(a.value.Column, a.value.Type, at)
-			} else if a.name == name {
-				fault.Refuse(at, "a whole row as a value", "list its columns")
+			if a.name == name {
+				return b.wholeRow(a, at)
 			}
 		}
 	}

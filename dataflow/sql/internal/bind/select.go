@@ -110,6 +110,7 @@ func (c *Catalog) computed(q rel.Query) rel.Query {
 
 // plain binds a SELECT with a list of expressions.
 func (b *block) plain(s *ast.SelectStmt) rel.Query {
+	b.references = referencesIn(s)
 	b.from(s.FromClause)
 	b.where(b.condition(s.WhereClause, "WHERE", subqueries))
 	for _, n := range s.WindowClause {
@@ -223,7 +224,11 @@ func title(n *ast.Node) (name string, isKept bool) {
 	case *ast.Node_FuncCall:
 		name = last(n.FuncCall.Funcname)
 	case *ast.Node_AIndirection:
-		return title(n.AIndirection.Arg)
+		if name = last(n.AIndirection.Indirection); name == "" {
+			return title(n.AIndirection.Arg)
+		}
+	case *ast.Node_RowExpr:
+		name = "row"
 	case *ast.Node_CollateClause:
 		return title(n.CollateClause.Arg)
 	case *ast.Node_TypeCast:

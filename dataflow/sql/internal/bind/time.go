@@ -214,6 +214,7 @@ func (b *block) asOf(j *ast.JoinExpr, left item, f *ast.FuncCall) item {
 		return b.x.Call(expr.OpCase, at, matches, e, null(e.Type))
 	})
 	right = b.itemOf(q, name, a)
+	right.aliases[0].isOptional = true
 	return b.merged(j, right.node, left, right)
 }
 

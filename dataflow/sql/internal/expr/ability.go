@@ -58,16 +58,16 @@ func Ordered(e *Expr) *Expr {
 
 // copiers are the functions that do not look into the values of their arguments.
 var copiers = strings.Fields(`[] [:] array_cat array_append array_prepend array_reverse trim_array unnest cardinality
-	array_ndims array_lower array_upper array_length array_dims array_fill generate_subscripts num_nulls num_nonnulls`)
+	array_ndims array_lower array_upper array_length array_dims generate_subscripts num_nulls num_nonnulls`)
 
 // admit returns an argument of a built-in function, or refuses its type. A function that is not listed needs the text.
 func admit(name string, result row.Type, arg *Expr) *Expr {
 	switch name {
-	case "<", "<=", ">", ">=", "array_sort":
+	case "<", "<=", ">", ">=", "array_sort", "width_bucket":
 		return Ordered(arg)
 	case "=", "<>", "@>", "<@", "&&", "array_position", "array_positions", "array_remove", "array_replace":
 		require(arg, "comparing", row.Type.HasEquality)
-	case "||", "quote_literal", "quote_nullable": // an opaque type may have its own operator, or its own cast to text
+	case "||", "quote_literal": // an opaque type may have its own operator, or its own cast to text
 		if result.Kind != row.Array {
 			require(arg, name+" of", func(t row.Type) bool { return t.Kind != row.Opaque })
 		}

@@ -158,7 +158,7 @@ func (b *Binder) function(n *ast.FuncCall, at fault.Pos) *Expr {
 	case n.AggStar || n.AggDistinct || n.AggFilter != nil || n.AggOrder != nil || n.Over != nil:
 		fault.Throw(at, "%s is not an aggregate or a window function that can be used here", name)
 	case n.FuncVariadic:
-		fault.Refuse(at, "VARIADIC", "list the arguments")
+		return b.Call(name, at, b.spread(name, at, b.all(n.Args))...)
 	case isUsers && len(n.Funcname) == 1:
 		return b.callUser(name, f, at, b.all(n.Args))
 	case builtin.Kinds[name] != row.Null && len(n.Args) == 1:
@@ -181,6 +181,21 @@ func (b *Binder) function(n *ast.FuncCall, at fault.Pos) *Expr {
 		b.refuseName(name, at)
 	}
 	return b.Call(name, at, b.all(n.Args)...)
+}
+
+// spread replaces the array behind VARIADIC by its elements. PostgreSQL prints some calls in that form.
+func (b *Binder) spread(name string, at fault.Pos, args []*Expr) []*Expr {
+	args, array := args[:len(args)-1], args[len(args)-1]
+	isVariadic := slices.ContainsFunc(builtin.All()[name], func(s *builtin.Signature) bool {
+		return s.IsVariadic && len(s.Args) == len(args)+1
+	})
+	if !isVariadic || array.Op != "array" && array.Value.Kind != row.Array {
+		fault.Refuse(at, "VARIADIC", "list the arguments")
+	}
+	for v := range array.Value.Elements {
+		args = append(args, Const(v, array.Type.Element(), array.At))
+	}
+	return append(args, array.Args...)
 }
 
 // setting binds current_setting. The time zone is the only setting that a script shares with a session.
@@ -245,6 +260,12 @@ func (b *Binder) subscripts(e *Expr, list []*ast.Node) *Expr {
 		}
 		return b.Cast(b.Bind(n), intType, Assignment)
 	}
+	if e.Type.Kind == row.Opaque && e.Type.Def.Cell != row.Null {
+		if len(list) != 2 || slices.ContainsFunc(list, func(n *ast.Node) bool { return !isIndex(n) }) {
+			fault.Refuse(e.At, "this subscript of an array with two dimensions", "write array[i][j]")
+		}
+		e, list = b.matrixRow(e, index(list[0].GetAIndices().Uidx, 0)), list[1:]
+	}
 	for k, n := range list {
 		switch i := n.GetAIndices(); {
 		case i == nil:
@@ -263,6 +284,8 @@ func (b *Binder) subscripts(e *Expr, list []*ast.Node) *Expr {
 	}
 	return e
 }
+
+func isIndex(n *ast.Node) bool { return n.GetAIndices() != nil && !n.GetAIndices().IsSlice }
 
 // fold computes an expression whose arguments are constants. It leaves it to run time if it fails where it may never be
 // needed, or if the value is far longer than the arguments, so that a short script has a small plan.

@@ -38,7 +38,8 @@ func (b *Binder) site(at fault.Pos, result row.Kind) *builtin.Site {
 
 // zoneOf returns the name of the zone, unless it is UTC or e has nothing to do with a timestamptz.
 func (b *Binder) zoneOf(e *Expr) string {
-	if b.Zone.String() != "UTC" && (e.IsInstant() || slices.ContainsFunc(e.Args, (*Expr).IsInstant)) {
+	readsRange := e.Op == OpCast && e.Type.Def == row.Opaques["tstzrange"]
+	if b.Zone.String() != "UTC" && (readsRange || e.IsInstant() || slices.ContainsFunc(e.Args, (*Expr).IsInstant)) {
 		return b.Zone.String()
 	}
 	return ""
@@ -175,6 +176,9 @@ func (b *Binder) Set(name string, at fault.Pos, args ...*Expr) *Set {
 		fault.Refuse(at, "unnest of several arrays", "subscript them with generate_series(1, cardinality(array))")
 	}
 	s, args, t := b.resolve(name, at, args)
+	if t.Kind == row.Record {
+		fault.Refuse(at, "unnest of an array of rows", "use jsonb_agg and jsonb_to_recordset")
+	}
 	set := &Set{Name: name, Args: args, Columns: []string{""}, Types: []row.Type{t}}
 	if strings.Contains(name, "_each") {
 		set.Columns, set.Types = []string{"key", "value"}, []row.Type{textType, t}

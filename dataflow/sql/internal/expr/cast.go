@@ -62,7 +62,7 @@ func canCast(from, to row.Type, c Coercion) bool {
 		return c >= least
 	}
 	if from.Kind == to.Kind && from.Def != nil && to.Def != nil {
-		return from.Def == to.Def
+		return from.Def == to.Def || from.String() == "cidr" && to.Def == row.Opaques["inet"]
 	}
 	fromFamily, fromRank := family(from.Kind)
 	toFamily, toRank := family(to.Kind)
@@ -153,16 +153,16 @@ func conversion(from, to row.Type, isCut bool) builtin.One {
 func bareConversion(from, to row.Type) builtin.One {
 	f := builtin.Cast(from.Kind, to.Kind)
 	switch {
-	case to.Kind == row.Enum:
+	case to.Kind == row.Enum || to.Kind == row.Opaque && to.Def.IsReadable():
 		return func(c *builtin.Site, v row.Value) row.Value {
-			v, err := row.Parse(v.S, to, nil)
+			v, err := row.Parse(v.S, to, c.Zone)
 			c.Check(err)
 			return v
 		}
 	case to.Kind == row.Opaque:
 		return opaqueLiteral(to)
 	case from.Kind == row.Opaque && from.Def.Name == "inet" && to.Kind != row.Name:
-		return func(c *builtin.Site, v row.Value) row.Value { return f(c, row.TextOf(withMask(v.S))) }
+		return func(c *builtin.Site, v row.Value) row.Value { return f(c, row.TextOf(row.WithMask(v.S))) }
 	}
 	return f
 }
@@ -268,9 +268,12 @@ func (b *Binder) arrayOf(elem row.Type, at fault.Pos) row.Type {
 	return elem.Array()
 }
 
-// CheckElement refuses the types whose arrays have another delimiter than the comma.
+// CheckElement refuses a third dimension, and the types whose arrays have another delimiter than the comma.
 func CheckElement(t row.Type, at fault.Pos) {
-	if t.Kind == row.Opaque && slices.Contains([]string{"box", "geometry", "geography"}, t.Def.Name) {
+	if t.Kind != row.Opaque {
+		return
+	}
+	if t.Def.Cell != row.Null || slices.Contains([]string{"box", "geometry", "geography"}, t.Def.Name) {
 		fault.Refuse(at, "an array of "+t.String(), "use a row for each value")
 	}
 }

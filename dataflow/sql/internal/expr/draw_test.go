@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
@@ -41,6 +42,15 @@ var edges = map[row.Kind]string{
 	row.JSONB: `null;true;false;1;1.0;-1e2;"a";"";"é\n\"";[];{};[[]];[1];[1.00];["a","b",1,null];` +
 		`[{"a":1},[1,2]];{"a":1};` +
 		`{"a":1.0};{"b":null,"ab":"x, y","a":{"b":[1,2],"a":null}};{"":[0],"1":"]"}`,
+	row.JSONText: `null; true ;1.0;-1e2;"a";"\u00e9\/";[ ];{ };[ 1 ,null, [2 ] ];["a" ,{"a" : null}];` +
+		`{"b":1, "a" : {"b" :[1, 2]} ,"a":{"a":"x"}};{"\u0061":null,"0":" ,"}`,
+	row.Enum:   "low;high;a b;;NULL",
+	row.Citext: ";a;A;ab;aB;B;b;É;é;abCAbc;a.B;_",
+	row.Char:   ";a;a ;a  ; a;A;ab ;é ;1 ",
+	row.Name:   ";a;A;a ;1;" + strings.Repeat("é", 40),
+	row.OID:    "0;1;7;4294967295;-2",
+	row.Time:   "00:00;24:00;23:59:59.999999;1:02:03.5;12:00;11:30 pm",
+	row.Ltree:  ";a;b;a.b;a.b.c;a-b;ab;b.a.b;A.b_1",
 }
 
 var kinds = slices.Sorted(maps.Keys(edges))
@@ -64,12 +74,13 @@ func (d drawer) join(n int, list string) (s string) {
 }
 
 // types returns all types without modifiers.
-func types() (all []row.Type) {
+var types = sync.OnceValue(func() (all []row.Type) {
 	for _, k := range kinds {
-		all = append(all, row.Type{Kind: k}, row.Type{Kind: k}.Array())
+		t := typeNamed(k.String())
+		all = append(all, t, t.Array())
 	}
 	return all
-}
+})
 
 func (d drawer) text(t row.Type) string {
 	switch k := t.Kind; {
@@ -82,6 +93,14 @@ func (d drawer) text(t row.Type) string {
 			}
 		}
 		return "{" + strings.Join(all, ",") + "}"
+	case k == row.Opaque && t.Def.Bound != row.Null:
+		bound := func() string { return d.pick(";1;2;2;3") }
+		if t.Def.Bound.IsTime() {
+			bound = func() string { return d.pick(";2024-01-31;2024-02-01;2024-02-01 12:00;infinity") }
+		}
+		return d.pick("[;(") + bound() + "," + bound() + d.pick("];)")
+	case k == row.Opaque:
+		return d.pick("10.0.0.1;10.0.0.1/32;10.0.0.1/8;10.0.0.0/8;0.0.0.0/0;::1;::102:304;::ffff:a00:1;2001:DB8::/32")
 	case d.IntN(5) < 2:
 	case k.IsInt():
 		return strconv.Itoa(d.IntN(1+d.IntN(13)) + d.IntN(2))
@@ -101,6 +120,12 @@ func (d drawer) text(t row.Type) string {
 func quoted(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
 
 func (d drawer) literal(t row.Type) string {
+	switch {
+	case t.Kind == row.Record: // coalesce makes it a value, and not a list
+		return "coalesce(ROW(" + d.literal(typeNamed("citext")) + ", " + d.literal(typeNamed("numeric[]")) + "))"
+	case t.Kind == row.Opaque && t.Def == nil:
+		t = typeNamed("inet")
+	}
 	if d.IntN(16) == 0 {
 		return "NULL::" + t.String()
 	}
@@ -124,6 +149,13 @@ func (d drawer) pattern(s *builtin.Signature, i int) string {
 		return d.pick("us;milliseconds;second;min;HOUR;day;week;month;quarter;year;decade;century;" +
 			"millennium;epoch;dow;" +
 			"isodow;doy;isoyear;julian;timezone;timezone_hour;timezone_minute;x")
+	case strings.HasSuffix(s.Name, "range"):
+		return d.pick("[];[);(];();x")
+	case is("to_char") && s.Args[0].Kind == row.Time:
+		return d.join(4, "HH24:;HH12 ;MI ;SS.;MS ;am ;FM")
+	case is("to_char") && !s.Args[0].Kind.IsTime() && s.Args[0].Kind != row.Interval:
+		return d.pick(`;;FM;FM$;"a "`) + d.pick(";;S") + d.pick("9;0;00;990;099;9,999;999G999G990;0,000") +
+			d.pick(";;.9;.00;D99;.099;.9909") + d.pick(";;%")
 	case is("to_char to_date to_timestamp") && s.Args[0].Kind != row.Timestamp && s.Args[0].Kind != row.Timestamptz:
 		return d.join(3, "YYYY ;MM-;DD ;HH24:;MI ;SS.;MS ;US ;FM")
 	case is("to_char"):
@@ -165,8 +197,8 @@ func (d drawer) call(s *builtin.Signature) string {
 			t = elem.Array()
 		}
 		args[i] = d.literal(t)
-		if t.Kind == row.Text && slices.Contains(s.Patterns, i) {
-			args[i] = quoted(d.pattern(s, i)) + "::text"
+		if t.Kind.IsString() && slices.Contains(s.Patterns, i) {
+			args[i] = quoted(d.pattern(s, i)) + "::" + t.String()
 		}
 	}
 	return callText(s.Name, args)

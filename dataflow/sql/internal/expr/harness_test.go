@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -61,6 +62,27 @@ func attempt(f func(r *result)) (r result) {
 	return r
 }
 
+const createEnum = "CREATE TYPE enum AS ENUM ('low', 'high', 'a b', '', 'NULL');"
+
+// declared returns the types that the tests declare.
+var declared = sync.OnceValue(func() *expr.Types {
+	b := expr.Binder{Script: &fault.Script{Text: createEnum}}
+	for name := range row.Opaques {
+		b.Script.Text += "CREATE TYPE " + name + ";"
+	}
+	tree, err := parser.ParseToTree(b.Script.Text)
+	fault.Check(fault.Pos{}, err)
+	for _, raw := range tree.Stmts {
+		b.Declare(raw.Stmt, fault.Pos{})
+	}
+	return b.Types
+})
+
+func typeNamed(name string) row.Type {
+	q := parse("NULL::"+name, nil, false)
+	return q.Bind(q.targets[0]).Type
+}
+
 // A query is a list of expressions.
 type query struct {
 	expr.Binder
@@ -71,6 +93,7 @@ type query struct {
 // parse makes a column of each cast of a literal if hasColumns is set, so that nothing above it is folded.
 func parse(list string, zone *time.Location, hasColumns bool) *query {
 	plain := expr.Binder{Script: &fault.Script{File: "q", Text: "SELECT " + list}, Zone: zone}
+	plain.Types = declared()
 	q := &query{Binder: plain}
 	tree, err := parser.ParseToTree(q.Script.Text)
 	fault.Check(fault.Pos{}, err)

@@ -41,7 +41,7 @@ var functionHints = hints{
 	"unix_timestamp":                   "use extract(epoch FROM time)",
 	"from_unixtime to_timestamp_ltz":   "use to_timestamp(seconds)",
 	"convert_tz":                       "use AT TIME ZONE",
-	"overlaps":                         "compare the bounds, as in start1 < end2 AND start2 < end1",
+	"enum_range enum_first enum_last":  "the labels may change without a change of a row; list them",
 	"regexp_extract":                   "use substring(text FROM pattern) or regexp_match",
 	"split_index":                      "use split_part, which counts from 1",
 	"split":                            "use string_to_array",
@@ -193,12 +193,8 @@ func describe(name string, types []row.Type) string {
 func refuseOverload(name string, at fault.Pos, types []row.Type) {
 	isText := func(i int) bool { return canCast(types[i], textType, Implicit) }
 	switch n := len(types); {
-	case name == "to_char" && n == 2 && !isText(0) && canCast(types[0], row.Type{Kind: row.Float8}, Implicit):
-		fault.Refuse(at, "to_char of a number", "use round(value, places)::text, and lpad")
 	case name == "substring" && n == 3 && isText(0) && isText(1) && isText(2):
 		fault.Refuse(at, "substring with SIMILAR", "use substring(text FROM 'regular expression')")
-	case name == "width_bucket" && n == 2:
-		fault.Refuse(at, "width_bucket with an array", "use CASE")
 	case name == "timezone" && n == 1:
 		fault.Refuse(at, "AT LOCAL", "use AT TIME ZONE")
 	case name == "generate_series" && n == 4:

@@ -2,9 +2,7 @@ package expr
 
 import (
 	"fmt"
-	"net/netip"
 	"regexp"
-	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr/builtin"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
@@ -18,6 +16,7 @@ func checkOpaqueCast(e *Expr, to row.Type) {
 	case to.Kind.IsString():
 		CheckText(e)
 	case from.Kind != row.Opaque && to.Kind != row.Opaque, from.Kind == row.Null:
+	case from.Kind.IsString() && to.Def.IsReadable(), from.String() == "cidr" && to.Def == row.Opaques["inet"]:
 	default:
 		fault.Refuse(e.At, fmt.Sprintf("a cast from %v to %v", from, to),
 			"let the database compute the result in another column")
@@ -33,45 +32,38 @@ var printedForms = map[string]*regexp.Regexp{
 	"hstore":   regexp.MustCompile(`^$`),
 }
 
-// opaqueLiteral returns the conversion of a literal. A value must have the text that PostgreSQL would print.
+// opaqueLiteral returns the conversion of a literal to a type that is not readable. A value must have the text that
+// PostgreSQL would print.
 func opaqueLiteral(to row.Type) builtin.One {
 	return func(c *builtin.Site, v row.Value) row.Value {
-		text, ok := v.S, false
-		if form := printedForms[to.Def.Name]; form != nil {
-			ok = form.MatchString(text)
-		} else if to.Def.Name == "inet" {
-			text, ok = printedAddress(text)
-		}
-		if !ok {
+		if form := printedForms[to.Def.Name]; form == nil || !form.MatchString(v.S) {
 			fault.Refuse(c.At, fmt.Sprintf("the literal %.40q of type %v", v.S, to), "read the value from a table")
 		}
-		return row.Value{Kind: row.Opaque, S: text}
+		return row.Value{Kind: row.Opaque, S: v.S}
 	}
 }
 
-// printedAddress returns an inet as PostgreSQL prints it.
-func printedAddress(s string) (text string, ok bool) {
-	p, err := netip.ParsePrefix(withMask(s))
-	if err != nil {
-		return "", false
+// Matrix returns the type of an array with two dimensions, given that of its rows. It is opaque but for subscripts.
+func (b *Binder) Matrix(rows row.Type, at fault.Pos) row.Type {
+	if rows.Def != nil || rows.Elem == row.Timestamptz {
+		fault.Refuse(at, "an array of arrays of "+rows.Element().String(), "use jsonb_agg")
 	}
-	host := p.Addr().String()
-	if strings.HasPrefix(host, "::") && strings.Count(host, ":") == 3 && !p.Addr().Is4In6() {
-		return "", false // PostgreSQL prints the end as IPv4
-	}
-	if p.IsSingleIP() {
-		return host, true
-	}
-	return p.String(), true
+	d := &row.Definition{Name: rows.Bare().String() + "[]", Cell: rows.Elem}
+	return b.types().intern(row.Type{Kind: row.Opaque, Def: d})
 }
 
-// withMask returns an inet as a cast to text does.
-func withMask(s string) string {
-	switch {
-	case strings.Contains(s, "/"):
-		return s
-	case strings.Contains(s, ":"):
-		return s + "/128"
-	}
-	return s + "/32"
+// matrixRow returns a row of an array with two dimensions.
+func (b *Binder) matrixRow(e, index *Expr) *Expr {
+	t := row.Type{Kind: e.Type.Def.Cell}.Array()
+	return Custom("[]", t, e.At, func(args []Eval) Eval {
+		return func(values []row.Value) row.Value {
+			text, ok := args[0](values).MatrixRow(args[1](values).N)
+			if !ok {
+				return row.Value{}
+			}
+			v, err := row.Parse(text, t, nil)
+			fault.Check(e.At, err)
+			return v
+		}
+	}, e, index)
 }

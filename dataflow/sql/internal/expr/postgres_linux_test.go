@@ -48,16 +48,28 @@ func newJudge(t *testing.T) *judge {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { j.conn.Close(context.Background()) })
+	if err := j.conn.Exec(t.Context(), createEnum+"CREATE EXTENSION citext; CREATE EXTENSION ltree").Close(); err != nil {
+		t.Fatal(err)
+	}
+	names := map[string]string{"enum": "enum", "citext": "citext", "ltree": "ltree", "record": "record"}
 	for name, k := range builtin.Kinds {
+		names[name] = k.String()
+	}
+	for name := range row.Opaques {
+		names[name] = name
+	}
+	for name, own := range names {
 		for _, suffix := range []string{"", "[]"} {
-			j.types[j.ask(t, quoted(name+suffix)+"::regtype::oid").values[1]] = k.String() + suffix
+			j.types[j.ask(t, quoted(name+suffix)+"::regtype::oid").values[1]] = own + suffix
 		}
 	}
 	return j
 }
 
+var callsEach = regexp.MustCompile(`^"?jsonb?_each`)
+
 func (j *judge) ask(t *testing.T, list string) (r result) {
-	if strings.HasPrefix(strings.TrimPrefix(list, `"`), "jsonb_each") {
+	if callsEach.MatchString(list) {
 		list = "* FROM " + list
 	}
 	answer := j.conn.ExecParams(context.Background(), "SELECT "+list, nil, nil, nil, nil).Read()
@@ -127,6 +139,9 @@ func (j *judge) compareDrawn(t *testing.T, call string) bool {
 		return false
 	}
 	want := j.ask(t, call)
+	if slices.Contains(got.values, "tstzrange") && want.err == nil && want.values[1] != "<null>" { // it is kept in UTC
+		want = evaluate(quoted(want.values[1])+"::tstzrange", j.zone, false)
+	}
 	if e, ok := want.err.(*pgconn.PgError); ok && e.Code == "42725" && jsonOperator.MatchString(call) {
 		return false // a literal might also be a json there
 	}
@@ -208,7 +223,7 @@ func (j *judge) signatures(t *testing.T) {
 				}
 			}
 			total, refused = total+calls, refused+calls-compared
-			if compared < calls/4 {
+			if compared < calls/4 && !slices.Contains(s.Args, row.Type{Kind: row.Opaque}) { // inet has no order
 				t.Errorf("%s%v: only %d of %d calls were not refused", name, s.Args, compared, calls)
 			}
 		}
@@ -225,7 +240,9 @@ func (j *judge) resolution(t *testing.T) {
 				other := *s
 				other.Args = slices.Clone(s.Args)
 				for i, arg := range s.Args {
-					if k := arg.Kind; k.IsTime() {
+					if k := arg.Kind; k.IsString() && d.IntN(2) == 0 {
+						other.Args[i] = typeNamed(d.pick("text;citext;bpchar"))
+					} else if k.IsTime() {
 						other.Args[i].Kind = builtin.Kinds[d.pick("date;timestamp;timestamptz")]
 					} else if (k.IsInt() || k.IsFloat() || k == row.Numeric) && d.IntN(3) > 0 {
 						other.Args[i].Kind = builtin.Kinds[d.pick("int2;int4;int8;float4;float8;numeric")]
@@ -247,7 +264,7 @@ var castSuffix = regexp.MustCompile(`::\w+( precision)?(\[\])?`)
 func (j *judge) casts(t *testing.T) {
 	d := newDrawer()
 	targets := strings.Fields("numeric(5,2) numeric(3,-1) numeric(2,3) numeric(30,20) varchar(2) varchar(2)[] " +
-		"timestamp(0) timestamptz(3) interval(1)")
+		"timestamp(0) timestamptz(3) interval(1) char(2) char(2)[] time(0)")
 	for _, to := range types() {
 		targets = append(targets, to.String())
 	}
@@ -267,6 +284,9 @@ func (j *judge) aggregates(t *testing.T) {
 	d := newDrawer()
 	for _, name := range aggregate.Names() {
 		for _, k := range kinds {
+			if k == row.JSONText { // which cannot be sorted
+				continue
+			}
 			for range *draws / 3 {
 				of, call, more := row.Type{Kind: k}, name+"(x ORDER BY x)", ""
 				switch name {
@@ -275,7 +295,9 @@ func (j *judge) aggregates(t *testing.T) {
 				case "percentile_cont", "percentile_disc":
 					more = d.pick(",0;,0.3;,0.5;,1;,NULL::float8")
 					call = name + "(" + more[1:] + ") WITHIN GROUP (ORDER BY x)"
-				case "string_agg", "jsonb_object_agg":
+				case "corr", "covar_pop", "covar_samp", "regr_slope", "regr_intercept", "regr_r2":
+					call, more = name+"(x, 2 ORDER BY x)", ", 2"
+				case "string_agg", "jsonb_object_agg", "json_object_agg":
 					call, more = name+"(x, '-' ORDER BY x)", ", '-'"
 				}
 				array := quoted(d.text(of.Array())) + "::" + of.Array().String() + " || " + quoted(d.text(of.Array()))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/sqlc-dev/oliphant/ast"
 
@@ -30,7 +31,8 @@ func (b *Binder) Row(at fault.Pos, names []string, values []*Expr) *Expr {
 		}
 	}
 	site := b.site(at, row.Record)
-	e := Custom(OpRow, b.types().record(fields), at, func(args []Eval) Eval {
+	t := b.types().intern(row.Type{Kind: row.Record, Def: &row.Definition{Fields: fields}})
+	e := Custom(OpRow, t, at, func(args []Eval) Eval {
 		var buf []byte
 		return func(values []row.Value) row.Value {
 			buf = buf[:0]
@@ -124,4 +126,41 @@ func recordTest(e *Expr, wantsNull bool, at fault.Pos) *Expr {
 			return row.BoolOf(wantsNull || !v.IsNull())
 		}
 	}, e)
+}
+
+// IsRecordSet reports whether a function takes its columns from a list of definitions.
+func IsRecordSet(name string) bool {
+	name = strings.TrimSuffix(name, "set")
+	return name == "json_to_record" || name == "jsonb_to_record"
+}
+
+// RecordSet binds a call of a function for which [IsRecordSet] holds.
+func (b *Binder) RecordSet(name string, at fault.Pos, args []*Expr, definitions []*ast.Node) *Set {
+	if len(args) != 1 || definitions == nil {
+		fault.Throw(at, "write FROM %s(value) AS name(column type, ...)", name)
+	}
+	set, input := &Set{Name: name}, row.Type{Kind: builtin.Kinds[name[:strings.IndexByte(name, '_')]]}
+	var columns []row.Field
+	for _, n := range definitions {
+		f := row.Field{Name: n.GetColumnDef().Colname, Type: b.Type(n.GetColumnDef().TypeName)}
+		checkOpaqueCast(Const(row.Value{}, textType, at), f.Type)
+		columns, set.Columns, set.Types = append(columns, f), append(set.Columns, f.Name), append(set.Types, f.Type)
+	}
+
+	// The text of the argument names all else that the rows depend on.
+	arg := Custom(OpCast, input, at, func(args []Eval) Eval { return args[0] }, b.Cast(args[0], input, Implicit))
+	result := row.Type{Kind: row.Record, Def: &row.Definition{Fields: columns}}
+	arg.detail, arg.isZoned = result.Identity()+" "+b.Zone.String(), result.Has(row.Timestamptz)
+	set.Args = []*Expr{arg}
+
+	site, isOfArray := b.site(at, row.Record), strings.HasSuffix(name, "set")
+	set.Each = func(args, out []row.Value, yield func()) {
+		if isOfArray {
+			site.PopulateEach(cmp.Or(args[0], row.JSONTextOf("[]")), columns, out, yield)
+			return
+		}
+		site.Populate(cmp.Or(args[0], row.JSONTextOf("{}")), columns, out)
+		yield()
+	}
+	return set
 }

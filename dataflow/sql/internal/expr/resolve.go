@@ -56,19 +56,25 @@ func (b *Binder) resolve(name string, at fault.Pos, args []*Expr) (*builtin.Sign
 	}
 	cast, result := make([]*Expr, len(args)), actual(s.Result, row.Type{})
 	for i, a := range args {
-		cast[i] = admit(name, result, b.Cast(a, actual(s.Arg(i), a.Type), Implicit))
+		cast[i] = b.Cast(a, actual(s.Arg(i), a.Type), Implicit)
+		if s.Arg(i).Def == nil { // otherwise the function knows the type
+			cast[i] = admit(name, result, cast[i])
+		}
 	}
 	refuseASCII(name, at, cast)
 	return s, cast, result
 }
 
-// typesToMatch returns the types of arguments as signatures have them, without modifiers and definitions.
+// typesToMatch returns the types of arguments as signatures have them. Only opaque ones keep their definition.
 func typesToMatch(name string, args []*Expr) []row.Type {
 	comparesChar := slices.Contains([]string{"=", "<>", "<", "<=", ">", ">="}, name) &&
 		slices.ContainsFunc(args, func(e *Expr) bool { return e.Type.Kind == row.Char })
 	types := make([]row.Type, len(args))
 	for i, a := range args {
 		types[i] = row.Type{Kind: a.Type.Kind, Elem: a.Type.Elem}
+		if a.Type.Kind == row.Opaque {
+			types[i].Def = a.Type.Def
+		}
 		if comparesChar && a.Type.Kind == row.Text && a.Type.Precision > 0 { // unlike text, varchar yields
 			types[i].Kind = row.Char
 		}
@@ -78,6 +84,9 @@ func typesToMatch(name string, args []*Expr) []row.Type {
 
 // defined adds the definition to a type of a signature, from the first argument of its kind.
 func (b *Binder) defined(t row.Type, args []row.Type, at fault.Pos) row.Type {
+	if t.Def != nil {
+		return t
+	}
 	switch t.Kind {
 	case row.Citext, row.Ltree:
 		return b.types().extension(t.Kind, "")
@@ -95,7 +104,10 @@ func (b *Binder) defined(t row.Type, args []row.Type, at fault.Pos) row.Type {
 // only if an argument has that kind or there is no other. So they make no call with literals ambiguous.
 func overloads(name string, types []row.Type) []*builtin.Signature {
 	all := builtin.All()[name]
-	isMissing := func(t row.Type) bool { return t.Kind >= row.Enum && t.Kind < builtin.Any && !slices.Contains(types, t) }
+	isMissing := func(t row.Type) bool {
+		return t.Kind >= row.Enum && t.Kind < builtin.Any &&
+			!slices.ContainsFunc(types, func(arg row.Type) bool { return arg.Kind == t.Kind })
+	}
 	kept := slices.DeleteFunc(slices.Clone(all), func(s *builtin.Signature) bool {
 		return slices.ContainsFunc(s.Args, isMissing)
 	})

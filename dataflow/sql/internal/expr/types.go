@@ -16,7 +16,7 @@ import (
 type Types struct {
 	declared   map[typeName]row.Type
 	extensions map[row.Kind]*row.Definition
-	records    map[string]*row.Definition // by their identity
+	built      map[string]*row.Definition // by their identity
 }
 
 // A typeName has no schema for public and pg_catalog.
@@ -52,12 +52,11 @@ func (t *Types) extension(k row.Kind, schema string) row.Type {
 	return row.Type{Kind: k, Def: d}
 }
 
-// record returns the type of a record.
-func (t *Types) record(fields []row.Field) row.Type {
-	r := row.Type{Kind: row.Record, Def: &row.Definition{Fields: fields}}
+// intern returns the same type for all equal ones that expressions build.
+func (t *Types) intern(r row.Type) row.Type {
 	key := r.Identity()
-	r.Def = cmp.Or(t.records[key], r.Def)
-	t.records[key] = r.Def
+	r.Def = cmp.Or(t.built[key], r.Def)
+	t.built[key] = r.Def
 	return r
 }
 
@@ -128,6 +127,8 @@ func (b *Binder) declareOpaque(n *ast.DefineStmt, at fault.Pos) {
 		fault.Refuse(at, "a type with functions of its own", opaqueRemedy)
 	case extensionKinds[d.Name] != row.Null:
 		b.types().extension(extensionKinds[d.Name], d.Schema)
+	case row.Opaques[nameOf(n.Defnames)] != nil:
+		b.declare(d, row.Type{Kind: row.Opaque, Def: row.Opaques[d.Name]}, at)
 	default:
 		b.declare(d, row.Type{Kind: row.Opaque, Def: d}, at)
 	}

@@ -61,7 +61,7 @@ func FuzzParse(f *testing.F) {
 				t.Errorf("%v %q: %v becomes %v, %v", of, text, row.Of(v), row.Of(again), err)
 			}
 			j := string(row.AppendJSON(nil, v, zone))
-			if again, err := row.Parse(j, row.Type{Kind: row.JSONB}, nil); again.S != j {
+			if again, err := row.Parse(j, row.Type{Kind: row.JSONB}, nil); again.S != j && !of.Has(row.JSONText) {
 				t.Errorf("%v %q: the JSON %s becomes %s, %v", of, text, j, again.S, err)
 			}
 		}
@@ -158,6 +158,13 @@ func TestStoredFormsStay(t *testing.T) {
 		date_trunc('day', 'epoch'::timestamptz - interval '1 h'), 'a'::text::varchar(1), ('{}'::int[])[1]`, zone, true)
 	for _, e := range q.bind(q.targets) {
 		fmt.Fprintln(&b, e.Text(func(expr.ID) string { return "x" }))
+	}
+	q = parse(`'high'::enum, 'É'::citext, 'a'::char(2), 'a'::name, 1::oid, json '[ ]', time '1:02', 'a.b'::ltree,
+		inet '::1', ROW(1.0, NULL)`, zone, false)
+	for _, e := range q.bind(q.targets) {
+		v := q.values(e)[0]
+		fmt.Fprintf(&b, "%s row %x key %x order %x\n", e.Text(nil), string(row.Of(v)), string(row.Of(row.Canonical(v))),
+			row.AppendOrder(nil, v, false, false))
 	}
 	const file = "testdata/stored.txt"
 	if *update {

@@ -21,6 +21,8 @@ func (e *Expr) ReadsZone() bool {
 			return lacksOffset(arg.Value, e.Type)
 		}
 		return e.IsInstant() != hasInstant
+	case "overlaps":
+		return hasInstant && slices.ContainsFunc(e.Args, (*Expr).MayHaveDays)
 	case "+", "-":
 		return e.IsInstant() && slices.ContainsFunc(e.Args, (*Expr).MayHaveDays)
 	case "date_trunc":
@@ -35,7 +37,7 @@ func (e *Expr) ReadsZone() bool {
 		return hasInstant && e.Type.Kind == row.Text
 	case "age", "to_char", "concat", "concat_ws", "format", "quote_literal", "array_to_string", "to_jsonb",
 		"jsonb_build_array", "jsonb_build_object", "to_json", "row_to_json", "array_to_json", "json_build_array",
-		"json_build_object", "quote_nullable":
+		"json_build_object":
 		return hasInstant
 	}
 	return false

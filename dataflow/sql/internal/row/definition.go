@@ -13,6 +13,8 @@ type Definition struct {
 	Schema, Name string   // the schema is empty if the script names none
 	Labels       []string // of an enum, in its order
 	Fields       []Field  // of a record
+	Bound        Kind     // of a range
+	Cell         Kind     // of an array with two dimensions, which is opaque
 
 	takesAnyLabel bool
 }
@@ -34,7 +36,7 @@ func (t Type) SQL() string {
 		return t.Element().SQL() + "[]"
 	case t.Kind == Record || t.Kind == Null:
 		return "text"
-	case t.Def == nil:
+	case t.Def == nil || t.Def.Cell != Null:
 		return t.String()
 	case t.Def.Schema == "":
 		return quote(t.Def.Name)

@@ -57,6 +57,8 @@ func Parse(text string, t Type, zone *time.Location) (v Value, err error) {
 		v, err = parseJSONText(text)
 	case Enum:
 		v, err = t.Def.parseLabel(text)
+	case Opaque:
+		v, err = t.Def.parseOpaque(text, zone)
 	case OID:
 		v, err = parseOID(trim(text))
 	case Time:

@@ -23,7 +23,7 @@ var operations = func() map[string][]dynamic.Op {
 		}
 	}
 	add(dynamic.Equal, "= <> in nullif @> <@ && array_position array_positions array_remove array_replace")
-	add(dynamic.Order, "< <= > >= greatest least array_sort")
+	add(dynamic.Order, "< <= > >= greatest least array_sort width_bucket")
 	add(dynamic.FoldCase, "lower upper initcap ~~* !~~* ~* !~*")
 	add(dynamic.Like, "~~ !~~")
 	add(dynamic.Match, "~ !~")
@@ -44,7 +44,7 @@ var (
 		row`)
 
 	selectsFromFirst = strings.Fields(`nullif only [] [:] array_remove array_reverse array_sort trim_array unnest
-		min max array_agg mode percentile_disc first_value last_value ordered`)
+		min max array_agg mode percentile_disc first_value last_value any_value ordered`)
 )
 
 func (a *analysis) all(list []*expr.Expr) []value {

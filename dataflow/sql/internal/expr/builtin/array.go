@@ -2,7 +2,9 @@ package builtin
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"sort"
 
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
@@ -82,6 +84,14 @@ var arrays = table{
 	},
 	"string_to_array(text, text) text[] nulls":       collected(splitText),
 	"string_to_array(text, text, text) text[] nulls": collected(splitText),
+	"array_dims(elem[]) text": func(_ *Site, a value) value {
+		return only(a.S != "", row.TextOf(fmt.Sprintf("[1:%d]", cardinality(a))))
+	},
+	"width_bucket(elem, elem[]) int4": func(c *Site, a, thresholds value) value {
+		all := elements(thresholds)
+		c.need(nulls(all) == 0, "thresholds array must not contain NULLs")
+		return c.number(int64(sort.Search(len(all), func(i int) bool { return row.Compare(a, all[i]) < 0 })))
+	},
 
 	"num_nulls(any...) int4 nulls":    func(c *Site, a []value) value { return c.number(nulls(a)) },
 	"num_nonnulls(any...) int4 nulls": func(c *Site, a []value) value { return c.number(int64(len(a)) - nulls(a)) },

@@ -70,7 +70,7 @@ var All = sync.OnceValue(func() map[string][]*Signature {
 		"stamps", "timestamp|timestamptz")
 	for _, t := range []table{
 		comparisons(), integers, floats, numerics, intervals, times, templates, texts, byteas, matchers, jsonbs, arrays,
-		sets, characters(), citexts(), ltrees, timesOfDay, jsons,
+		sets, characters(), citexts(), ltrees, timesOfDay, jsons, ranges(), addresses, numberTemplates,
 	} {
 		for _, declaration := range slices.Sorted(maps.Keys(t)) {
 			names, form, _ := strings.Cut(groups.Replace(declaration), "(")
@@ -125,6 +125,9 @@ var definedKinds = map[string]row.Kind{
 func typeOf(name string) row.Type {
 	if elem, ok := strings.CutSuffix(name, "[]"); ok {
 		return typeOf(elem).Array()
+	}
+	if d := row.Opaques[name]; d != nil {
+		return row.Type{Kind: row.Opaque, Def: d}
 	}
 	if i := slices.Index([]string{"any", "scalar", "elem"}, name); i >= 0 {
 		return row.Type{Kind: Any + row.Kind(i)}

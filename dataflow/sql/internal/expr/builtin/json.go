@@ -20,15 +20,15 @@ var jsonbs = table{
 	"jsonb_extract_path(jsonb, text...) jsonb":     atKeys,
 	"jsonb_extract_path_text(jsonb, text...) text": atKeys,
 
-	"@>(jsonb, jsonb) bool": containsJSON,
-	"<@(jsonb, jsonb) bool": swapped(containsJSON),
-	"?(jsonb, text) bool":   func(_ *Site, a, key value) value { return row.BoolOf(hasKey(a, key)) },
-	"?|(jsonb, text[]) bool": func(_ *Site, a, keys value) value {
+	"@>(jsonb, jsonb) bool":            containsJSON,
+	"<@(jsonb, jsonb) bool":            swapped(containsJSON),
+	"? jsonb_exists(jsonb, text) bool": func(_ *Site, a, key value) value { return row.BoolOf(hasKey(a, key)) },
+	"?| jsonb_exists_any(jsonb, text[]) bool": func(_ *Site, a, keys value) value {
 		return row.BoolOf(slices.ContainsFunc(elements(keys), func(k value) bool {
 			return !k.IsNull() && hasKey(a, k)
 		}))
 	},
-	"?&(jsonb, text[]) bool": func(_ *Site, a, keys value) value {
+	"?& jsonb_exists_all(jsonb, text[]) bool": func(_ *Site, a, keys value) value {
 		return row.BoolOf(!slices.ContainsFunc(elements(keys), func(k value) bool {
 			return !k.IsNull() && !hasKey(a, k)
 		}))
@@ -46,6 +46,9 @@ var jsonbs = table{
 	},
 	"jsonb_strip_nulls(jsonb, bool=f) jsonb": func(_ *Site, a, inArrays value) value {
 		return stripNulls(row.JSON(a.S), inArrays.IsTrue()).Value()
+	},
+	"jsonb_pretty(jsonb) text": func(c *Site, a value) value {
+		return row.TextOf(string(c.appendPretty(nil, row.JSON(a.S), "\n")))
 	},
 	"jsonb_typeof(jsonb) text": func(_ *Site, a value) value { return row.TextOf(row.JSON(a.S).Type()) },
 	"jsonb_array_length(jsonb) int4": func(c *Site, a value) value {
@@ -281,4 +284,25 @@ func stripNulls(j row.JSON, inArrays bool) row.JSON {
 		}
 	}
 	return row.JSONOf(j[0], kept)
+}
+
+// appendPretty appends a jsonb with a line for each member. The margin begins a line of its own level.
+func (c *Site) appendPretty(b []byte, j row.JSON, margin string) []byte {
+	if isScalar(j) {
+		return append(b, j...)
+	}
+	b = append(b, j[0])
+	inner := margin + "    "
+	for i, m := range j.Members() {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = append(b, inner...)
+		if j[0] == '{' {
+			b = append(row.AppendJSON(b, row.TextOf(m.Key), nil), ": "...)
+		}
+		b = c.appendPretty(b, m.Value, inner)
+		c.Limit(int64(len(b)))
+	}
+	return append(append(b, margin...), j[len(j)-1])
 }

@@ -33,6 +33,8 @@ var jsons = table{
 	"json_build_array(any...) json nulls":  buildRawArray,
 	"json_build_object() json":             buildRawObject,
 	"json_build_object(any...) json nulls": buildRawObject,
+	"json_object(text[], text[]) json":     zipObject(buildRawObject),
+	"jsonb_object(text[], text[]) jsonb":   zipObject(buildObject),
 
 	"json_array_elements(json) json":      rawMembers("array"),
 	"json_array_elements_text(json) text": rawMembers("array"),
@@ -178,6 +180,19 @@ func buildRawObject(c *Site, a []value) value {
 		b = c.AppendMember(b, a[i], a[i+1])
 	}
 	return row.JSONTextOf(string(append(b, '}')))
+}
+
+// zipObject returns the function that builds an object from an array of keys and one of values.
+func zipObject(build Many) Two {
+	return func(c *Site, a, b value) value {
+		keys, values := elements(a), elements(b)
+		c.need(len(keys) == len(values), "the arrays of keys and values must have the same length")
+		var pairs []value
+		for i, key := range keys {
+			pairs = append(pairs, key, values[i])
+		}
+		return build(c, pairs)
+	}
 }
 
 // AppendMember appends a member of a json object that is built from values.

@@ -17,6 +17,11 @@ var sets = table{
 			yield("", e)
 		}
 	},
+	"generate_subscripts(elem[], int4) int4": func(c *Site, a []value, yield func(string, value)) {
+		for i, n := int64(1), cardinality(a[0]); i <= n && a[1].N == 1; i++ {
+			yield("", c.number(i))
+		}
+	},
 	"generate_series(int4|int8|numeric, T, T=1) T": series,
 	"generate_series(stamps, T, interval) T":       series,
 	"string_to_table(text, text) text nulls":       splitText,

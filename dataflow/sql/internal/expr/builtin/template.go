@@ -12,9 +12,9 @@ import (
 )
 
 var templates = table{
-	"to_char(stamps|interval, text!) text":  toChar,
-	"to_date(text, text!) date":             fromChar,
-	"to_timestamp(text, text!) timestamptz": fromChar,
+	"to_char(stamps|interval|time, text!) text": toChar,
+	"to_date(text, text!) date":                 fromChar,
+	"to_timestamp(text, text!) timestamptz":     fromChar,
 }
 
 // A piece is a field of a template for times, or a character between them.
@@ -42,6 +42,7 @@ var widths = map[string]int{
 // The fields that each use of a template takes.
 const (
 	clockFields    = "YYYY MM DD HH24 MI SS MS US "
+	timeFields     = "HH24 HH12 HH MI SS MS US AM PM A.M. P.M."
 	readableFields = clockFields + "YY HH HH12 AM PM A.M. P.M. MONTH MON DAY DY TZH TZM OF "
 	writableFields = readableFields + "YYY Y IYYY IYY IY I DDD IDDD D ID W WW IW Q J CC SSSS SSSSS " +
 		"FF1 FF2 FF3 FF4 FF5 FF6 AD BC A.D. B.C. TZ"
@@ -75,6 +76,12 @@ func toChar(c *Site, a, template value) value {
 	allowed := writableFields
 	if a.Kind == row.Interval {
 		allowed = clockFields
+	} else if a.Kind == row.Time {
+		allowed = timeFields
+		a.Kind = row.Timestamp
+		if a.N == row.Day {
+			fault.Refuse(c.At, "to_char of the time 24:00", "cast it to interval")
+		}
 	}
 	b := make([]byte, 0, 64)
 	for _, p := range c.template(template.S, allowed) {

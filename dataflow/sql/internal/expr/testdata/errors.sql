@@ -9,3 +9,4 @@
 abs('-2147483648'::int); '-2147483648'::int / -1; 1 AND true; '1' + '2'; 1 = 'a'::text; 1 || 2; 1 IN (true, false)
 CASE WHEN true THEN 1 ELSE 'x' END; CASE 1 WHEN 1 THEN 1 ELSE true END; (1, 2) = (1, 2, 3); 1 + ANY ('{1}'); 1 = ANY (1)
 1::numeric(0); 'a'::text(1); make_interval(1, years => 1); 'a' ~ '('; format('%d', 1); format('%s %s', 1); round(1::float8, 1)
+'none'::enum; 'low'::enum = 'low'::text; 'none'::text::enum; json '1' = json '1'; '{'::json; '25:00'::time; 'a..b'::ltree
