@@ -344,7 +344,7 @@ func (r *reader) Read(ctx context.Context, in *operator.Intake[record]) error {
 					continue
 				}
 				var err error
-				if values[i], err = row.Parse(text, r.t.Columns[i].Type, time.UTC); err != nil {
+				if values[i], err = row.ParseTrusted(text, r.t.Columns[i].Type, time.UTC); err != nil {
 					return operator.Permanent(err)
 				}
 			}

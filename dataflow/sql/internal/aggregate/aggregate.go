@@ -145,7 +145,7 @@ func boolean(c call) {
 func anyValue(c call) { c.Type, c.Extreme = c.argType(), -1 }
 
 func extreme(c call) {
-	if c.kind != row.Bool && c.kind != row.UUID && !c.kind.IsJSON() {
+	if c.kind != row.Bool && c.kind != row.UUID && c.kind != row.Ltree && !c.kind.IsJSON() {
 		if c.kind == row.Name {
 			c.cast(0, row.Text)
 		}

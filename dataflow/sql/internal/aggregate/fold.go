@@ -180,6 +180,10 @@ func mode(c call) {
 }
 
 func percentile(c call) {
+	if c.Name == "percentile_cont" && c.kind == row.Time {
+		c.kind = row.Interval
+		c.cast(0, c.kind)
+	}
 	if c.Name == "percentile_cont" && c.kind != row.Interval {
 		c.cast(0, row.Float8)
 	}

@@ -77,6 +77,9 @@ func (b *block) item(n *ast.Node, before scope) item {
 		}
 		return b.itemOf(b.Catalog.query(b.seeing(before), r.Subquery.GetSelectStmt()), "", r.Alias)
 	case *ast.Node_RangeFunction:
+		if it, ok := b.recordSet(n.RangeFunction, before); ok {
+			return it
+		}
 		return b.function(n.RangeFunction, before)
 	case *ast.Node_JoinExpr:
 		it := b.join(n.JoinExpr, before)

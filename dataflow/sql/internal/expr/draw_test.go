@@ -133,6 +133,9 @@ func (d drawer) literal(t row.Type) string {
 }
 
 func (d drawer) value(t row.Type) row.Value {
+	if t.Kind == row.Enum && t.Def == nil {
+		t = typeNamed("enum")
+	}
 	v, err := row.Parse(d.text(t), t, nil)
 	if err != nil {
 		panic(err)

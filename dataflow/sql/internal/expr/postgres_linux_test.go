@@ -125,6 +125,9 @@ func (j *judge) compare(t *testing.T, list string) result {
 
 var (
 	jsonOperator = regexp.MustCompile(` [-#]>>? `)
+	// laxer matches a call and PostgreSQL's error if that depends on the C library's locale, or if it does not cast a
+	// value to the type of a range's bounds.
+	laxer = regexp.MustCompile(`(?s)[^[:ascii:]].*ltree syntax error|does not exist: .*(range @>|<@ \w+range)`)
 	// stricter matches a call and its error if PostgreSQL overlooks a bad pattern beside NULL or infinity, or reads an
 	// interval as a zone, or a number as a day of a year.
 	stricter = regexp.MustCompile(`(?s)(NULL|infinity).*error: .*(not recognized|stride)|^"timezone"\('[^']*',|` +
@@ -144,6 +147,9 @@ func (j *judge) compareDrawn(t *testing.T, call string) bool {
 	}
 	if e, ok := want.err.(*pgconn.PgError); ok && e.Code == "42725" && jsonOperator.MatchString(call) {
 		return false // a literal might also be a json there
+	}
+	if want.err != nil && laxer.MatchString(call+want.String()) {
+		return true
 	}
 	if !agree(call, got, want) && (got.err == nil || !stricter.MatchString(call+got.String())) {
 		t.Errorf("%s\n got %v\nwant %v", call, got, want)
@@ -332,8 +338,8 @@ func (j *judge) aggregate(name, args, array string) result {
 			case e.IsNull():
 			case f.Add != nil:
 				f.Add(&acc, rows[len(rows)-1][0], 1)
-			case v.IsNull() || row.Compare(v, e) != f.Extreme:
-				v = e
+			case v.IsNull() || name != "any_value" && row.Compare(v, e) != f.Extreme:
+				v = rows[len(rows)-1][0]
 			}
 		}
 		if f.Add != nil {

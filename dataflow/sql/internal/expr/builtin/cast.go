@@ -16,6 +16,8 @@ func Cast(from, to row.Kind) One {
 		return identity
 	case to == row.Text:
 		return func(c *Site, a value) value { return row.TextOf(c.asText(a)) }
+	case from == row.Bool && to == row.Name:
+		return func(_ *Site, a value) value { return value{Kind: to, S: row.Format(a, nil)} }
 	case to.IsString():
 		return func(c *Site, a value) value { return c.must(row.Parse(c.asText(a), row.Type{Kind: to}, nil)) }
 	case from.IsString() || from == row.Null || from.IsJSON() && to.IsJSON():

@@ -47,7 +47,7 @@ func numberToChar(c *Site, a, template value) value {
 		whole, fraction = strings.Repeat("#", width), strings.Repeat("#", len(fraction))
 	}
 	point := ""
-	if fraction != "" {
+	if fraction != "" || t.fraction != "" && whole[0] == '#' {
 		point = "."
 	}
 	if t.isBare {

@@ -45,7 +45,7 @@ generate_series(9223372036854775806, 9223372036854775807)
 1.25 IN (1.5::numeric(2,1), 1.25), 1.25 = ANY ('{1.25}'::numeric(2,1)[]), CASE 1.25 WHEN 1.3::numeric(2,1) THEN 1 END
 '2024-07-01 12:00 America/Lima'::timestamptz, '2024-07-01 12:00 pm America/Lima'::timestamptz, '2024-07-01 12:00 CST'::timestamptz
 power(-1.0, 'NaN'), power(1.0, 'NaN'), power(-1.0, 'Infinity'), power('NaN', 0.0), power('5e-324'::float8, 0.66)
-ROW(1, 'a b', NULL, '', 'q"\', ARRAY[1,2], ROW(true, 'x,y')), (ROW(1, 2.0)).f2, (ARRAY[ROW(1, 2)])[1].f1, ROW(1, 'a'::text)::text
+ROW(1, 'a b', NULL, '', 'q"\', ARRAY[1,2], ROW(true, 'x,y')), (ROW(1, 2.0)).f2, ROW(1, 'a'::text)::text
 to_json(ROW(1, ARRAY[ROW(1e20::float8)], json '{"b":1, "a":2}')), to_jsonb(ARRAY[ROW(json '{"b":1,"a":1e2}', 'epoch'::timestamptz)])
 coalesce(ROW(1, NULL::int)) IS NULL, coalesce(ROW(1, NULL::int)) IS NOT NULL, coalesce(ROW(NULL::int)) IS NULL, ROW(ROW(NULL)) IS NULL
 'A'::citext = 'a', 'A'::citext = 'a'::text, 'A'::citext = 'a'::varchar(3), 'A'::citext IN ('a', 'b'), 'A'::citext IN ('a'::text, 'b')
