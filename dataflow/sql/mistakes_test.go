@@ -55,7 +55,7 @@ var mistakes = [][2]string{
 	{"SELECT 1 FROM »TABLE(TUMBLE(TABLE s, DESCRIPTOR(at), INTERVAL '1' MINUTE))", "FROM tumble("},
 	{"SELECT 1 FROM s JOIN t »FOR SYSTEM_TIME AS OF s.at ON true", "as_of"},
 	{"SELECT 1 FROM s MATCH_RECOGNIZE (PARTITION »BY k)", "pattern"},
-	{"SELECT " + strings.Repeat("(", 64) + "»(1", "nested"},
+	{"SELECT " + strings.Repeat("(", 256) + "»(1", "nested"},
 	{"»SELECT 1" + strings.Repeat("+1", 600), "nested"},
 }
 

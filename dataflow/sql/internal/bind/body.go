@@ -7,6 +7,7 @@ import (
 
 	"github.com/sqlc-dev/oliphant"
 	"github.com/sqlc-dev/oliphant/ast"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
@@ -48,6 +49,9 @@ func (c *Catalog) bodyOf(f *function) []statement {
 	all := []*ast.Node{f.SqlBody}
 	switch {
 	case language == "plpgsql" && text != nil:
+		if n := len(f.inputs); n > 0 && f.Parameters[n-1].GetFunctionParameter() != f.inputs[n-1] { // $1 counts them
+			fault.Refuse(f.at, "an OUT parameter before the inputs in PL/pgSQL", "put it last")
+		}
 		return c.parsePL(c.quoted(text))
 	case language != "sql":
 		fault.Refuse(f.at, "the language "+language, functionForm)
@@ -96,11 +100,24 @@ func (c *Catalog) quoted(d *ast.DefElem) (text string, offset int) {
 
 // parseAt parses a text as if it stood at an offset of the script.
 func (c *Catalog) parseAt(text string, offset int) (all []*ast.RawStmt) {
-	if err := fault.Try(func() { all = parse(&fault.Script{Text: strings.Repeat(" ", offset) + text}) }); err != nil {
-		err.At = c.x.Script.At(int32(err.At.Offset))
+	if err := fault.Try(func() { all = parse(&fault.Script{Text: text}) }); err != nil {
+		err.At = c.x.Script.At(int32(offset + err.At.Offset))
 		panic(err)
 	}
+	for _, raw := range all {
+		shift(raw.ProtoReflect(), offset)
+	}
 	return all
+}
+
+// shift adds an offset to the known positions in a tree.
+func shift(m protoreflect.Message, offset int) {
+	if f := m.Descriptor().Fields().ByName("location"); f != nil && m.Get(f).Int() >= 0 {
+		m.Set(f, protoreflect.ValueOfInt32(int32(m.Get(f).Int())+int32(offset)))
+	}
+	for _, child := range children(m) {
+		shift(child, offset)
+	}
 }
 
 // run returns the result of some statements, which are reached under a guard. A variable stands for the expression

@@ -63,7 +63,8 @@ func (c *Catalog) guardSubquery(guard []*expr.Expr, n, rows *rel.Node) {
 	for ; guard != nil && n != rows; n = n.In[0] {
 		outer := n.In[0].Columns()
 		if isDependent(n) {
-			n.Exprs = slices.Concat(n.Exprs[:len(n.Params)], guard, n.Exprs[len(n.Params):])
+			args, inner := slices.Clip(n.Exprs[:len(n.Params)]), n.Exprs[len(n.Params):]
+			n.Exprs = append(args, c.when(guard, rel.And(inner...)))
 		} else {
 			n.Exprs = apply(n.Exprs, func(e *expr.Expr) *expr.Expr { return c.guarded(guard, e) })
 		}

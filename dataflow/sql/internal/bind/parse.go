@@ -19,8 +19,8 @@ import (
 const (
 	MaxScript   = 256 << 10 // bytes
 	maxExpanded = 2 << 20   // bytes, with the declarations that it imports
-	maxNesting  = 64        // parentheses and brackets
-	maxWork     = 2_000_000 // tokens that the parser reads
+	maxNesting  = 256       // parentheses and brackets; PostgreSQL prints a pair for each operator and join
+	maxWork     = 8_000_000 // tokens that the parser reads
 	maxDepth    = 500       // nodes in each other, as in a chain of operators or joins
 	maxTables   = 64        // in one FROM
 	maxColumns  = 1600      // of a table or query, as in PostgreSQL

@@ -58,7 +58,8 @@ func subqueryAt(s *fault.Script, tokens []*ast.ScanToken, at int) string {
 func throwSyntax(s *fault.Script, tokens []*ast.ScanToken, err error) {
 	message, offset := locate(s.Text, err)
 	at, _ := slices.BinarySearchFunc(tokens, offset, compareStart)
-	for range maxNesting { // for an error in a subquery, the parser blames its first word
+	const maxLevels = 16
+	for range maxLevels { // for an error in a subquery, the parser blames its first word
 		text := subqueryAt(s, tokens, at)
 		if _, err = parser.ParseToTree(text); err == nil {
 			break
