@@ -14,6 +14,8 @@ func init() {
 			"SELECT @.a + ^.a a, <intagg> b, ^.n, <textagg> s FROM <near> @ WHERE <loose> GROUP BY 1",
 			"SELECT @.a, count(*) OVER (<by>) b, @.n, ^.s FROM <near> @ WHERE <loose>",
 			"SELECT a, r b, n, s FROM (SELECT *, <rank> r FROM <near> @ WHERE <loose>) % WHERE r <best>",
+			"SELECT @.a, sum(@.b + ^.a) OVER (<by> ORDER BY @.n <dir>)::bigint b, @.n, @.s FROM <near> @ <related>",
+			"SELECT @.a, <intagg> b, ^.n, @.s FROM <near> @ <related> GROUP BY ROLLUP (@.a, @.s)",
 			"(<dependent>) <set> (SELECT <all> FROM <near> @ <related>)",
 			"SELECT <both @ %> FROM <near> @ <kind> JOIN <near> % ON <equal @ %> AND <loose>",
 			"SELECT <both @ %> FROM <near> @, <near> % WHERE <equal @ %> AND <loose>",

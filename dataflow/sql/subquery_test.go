@@ -83,6 +83,15 @@ func TestDependentSubqueryWithTwoRows(t *testing.T) {
 	wantError(t, w.end(), "the subquery has 2 rows")
 }
 
+func TestDependentSubqueryInInsert(t *testing.T) {
+	w := started(t, schema+`CREATE TABLE q (a int, b int) WITH (connector = 'mem', changes = 'weights');
+		WITH c AS (SELECT (SELECT count(*) FROM t WHERE v < u.v) a FROM u)
+		INSERT INTO q SELECT a, (SELECT min(v) FROM t WHERE id > a) FROM c`)
+	w.add("t", "1|a|1", "2|b|5")
+	w.add("u", "a|2")
+	w.expect("q", "1|5")
+}
+
 func TestFunctionsAreRefusedAtTheirCalls(t *testing.T) {
 	t.Parallel()
 	for body, want := range map[string]string{

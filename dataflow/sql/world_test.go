@@ -7,6 +7,7 @@ import (
 	"flag"
 	"io"
 	"iter"
+	"log/slog"
 	"maps"
 	"math"
 	"slices"
@@ -39,6 +40,7 @@ type world struct {
 	hasEnded bool
 	tables   map[string]*connector.Table
 	prepared []*transaction
+	declined []uint64 // commits that have left their transactions to the next checkpoint
 }
 
 // An event is a row as text. For a table with a key it replaces or deletes the row with that key.
@@ -78,6 +80,7 @@ func (w *world) commitIf(isDrawn bool) {
 		return
 	}
 	w.cfg.CommitGap, w.cfg.CheckpointInterval = time.Millisecond, time.Minute
+	w.cfg.Logger = slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{ReplaceAttr: w.noteDeclined}))
 	w.t.Cleanup(func() {
 		all, interim := w.checkpoints(), 0
 		for _, transactions := range all {
@@ -90,6 +93,14 @@ func (w *world) commitIf(isDrawn bool) {
 			w.t.Error("nothing was committed between checkpoints")
 		}
 	})
+}
+
+// noteDeclined learns from the log of a commit that was too large. Only the faster sinks have prepared for it.
+func (w *world) noteDeclined(_ []string, a slog.Attr) slog.Attr {
+	if a.Key == "commit" {
+		w.update(func() { w.declined = append(w.declined, a.Value.Uint64()) })
+	}
+	return a
 }
 
 func (w *world) update(f func()) {
@@ -207,6 +218,9 @@ func (w *world) checkpoints() (all [][]*transaction) {
 	defer w.mu.Unlock()
 	by := map[uint64][]*transaction{}
 	for _, x := range w.prepared {
+		for slices.Contains(w.declined, x.checkpoint) {
+			x.checkpoint, x.isInterim = x.checkpoint+1, false
+		}
 		if x.isCommitted {
 			by[x.checkpoint] = append(by[x.checkpoint], x)
 		}

@@ -35,6 +35,8 @@ SELECT id, (SELECT id FROM t2 ORDER BY abs(id - t1.id), id LIMIT 1) nearest FROM
 SELECT id, (WITH c AS (SELECT a FROM t2 WHERE b < t1.b)
   SELECT count(*) FROM c WHERE a > (SELECT min(a) FROM c d WHERE d.a <> c.a)) FROM t1
 
+SELECT id, x.* FROM t1, LATERAL (SELECT a, s, count(*) FROM t2 WHERE a = t1.a::int2 GROUP BY GROUPING SETS (a, s)) x
+
 -- Aggregates of the outer query.
 SELECT s, (SELECT b FROM t2 WHERE id = max(t1.a)), ARRAY(SELECT DISTINCT unnest(array_agg(a)) ORDER BY 1)
 FROM t1 GROUP BY s

@@ -40,7 +40,7 @@ func (c *Catalog) lift(n *rel.Node, outer rel.Columns, isRoot bool) (_ *rel.Node
 		for i, e := range cond {
 			switch value, key := rel.Equality(e, outer); {
 			case outer.Cover(e):
-			case key == nil:
+			case key == nil, isMasked(n, key):
 				return original, nil
 			case n.Kind == rel.Top:
 				n.Exprs = append(slices.Clip(n.Exprs), key)
@@ -50,6 +50,11 @@ func (c *Catalog) lift(n *rel.Node, outer rel.Columns, isRoot bool) (_ *rel.Node
 		}
 	}
 	return n, cond
+}
+
+// isMasked reports whether a Group has other values in a column than its input, as grouping sets do.
+func isMasked(n *rel.Node, column *expr.Expr) bool {
+	return slices.ContainsFunc(n.New, column.Equal) && !slices.ContainsFunc(n.Exprs, column.Equal)
 }
 
 // isSingle reports whether a tree has one row, unless its last conditions remove it.

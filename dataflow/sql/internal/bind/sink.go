@@ -116,7 +116,7 @@ func (c *Catalog) fit(b *block, t *table, s *ast.InsertStmt, at fault.Pos) rel.Q
 	}
 	targets, inner := indexes(&t.Table, listed, at), c.block(b)
 	inner.targets = apply(targets, func(i int) connector.Column { return t.Columns[i] })
-	q := inner.query(s.SelectStmt.GetSelectStmt())
+	q := c.unnested(inner.query(s.SelectStmt.GetSelectStmt()))
 	if len(q.Exprs) > len(targets) || s.Cols != nil && len(q.Exprs) < len(targets) {
 		fault.Throw(at, "the query has %d columns, and INSERT takes %d; select %s",
 			len(q.Exprs), len(targets), strings.Join(listed, ", "))
