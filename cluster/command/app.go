@@ -49,6 +49,7 @@ type app struct {
 	cluster      connection     // to the cluster that the flag -to names
 	clusterFlags []*param       // the fields of cluster
 	custom       []*cli.Command // from Options.Commands
+	isDriven     bool           // by a Driver, which describes its runs itself
 
 	// Flags of single commands.
 	rootFlags      rootFlags

@@ -48,6 +48,9 @@ func (a *app) describeError(err error) (cause, advice string, code int) {
 	if errors.Is(err, errAborted) {
 		return cause, "", ExitAborted
 	}
+	if exit, ok := errors.AsType[*ExitError](err); ok {
+		return cause, "", exit.Code
+	}
 	if _, usage := errors.AsType[*usageError](err); usage {
 		return cause, fmt.Sprintf("\nRun \"%s -help\" for the flags.", a.called), ExitUsage
 	}

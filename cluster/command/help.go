@@ -109,6 +109,11 @@ func (h help) FirstScreen() string {
 	}
 
 	b.WriteString("\nCommands:\n")
+	if h.a.language != nil {
+		for _, d := range h.a.language.Drivers {
+			fmt.Fprintf(&b, "   %s\t%s\n", d.Name, d.Usage)
+		}
+	}
 	for _, c := range h.a.custom {
 		fmt.Fprintf(&b, "   %s\t%s\n", c.Name, c.Usage)
 	}

@@ -114,7 +114,9 @@ func (a *app) run(ctx context.Context, cmd *cli.Command) error {
 func (a *app) runToEnd(r *runner.Runner, guard access.Guard, picture *pictureFile) error {
 	interrupts, unsubscribe := a.subscribeInterrupts()
 	defer unsubscribe()
-	r.Describe(a.settings.Verbose || a.settings.LogLevel == "debug")
+	if isVerbose := a.settings.Verbose || a.settings.LogLevel == "debug"; isVerbose || !a.isDriven {
+		r.Describe(isVerbose)
+	}
 	closeServer, err := a.listen(r, guard)
 	if err != nil {
 		r.Discard()

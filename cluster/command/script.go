@@ -26,6 +26,8 @@ type Language struct {
 	Read func(path string) (string, error)
 	// Build adds the steps of a script.
 	Build func(g *dataflow.Graph, file, text string)
+	// Drivers are further commands.
+	Drivers []Driver
 }
 
 // WithLanguage returns options whose commands run, plan, forget and submit take a script as their argument.
@@ -69,6 +71,9 @@ func (a *app) takeScripts(root *cli.Command) {
 	root.Usage, root.Command("run").Usage = a.language.Usage, "run a script"
 	for _, name := range []string{"run", "plan", "forget"} {
 		a.takeScript(root.Command(name), a.invocation)
+	}
+	for _, d := range a.language.Drivers {
+		root.Commands = slices.Insert(root.Commands, 1, a.driverCommand(d))
 	}
 	_ = root.Walk(func(c *cli.Command) error { // it returns no error
 		c.Usage = forScripts.Replace(c.Usage)
