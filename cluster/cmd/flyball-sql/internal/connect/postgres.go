@@ -15,6 +15,8 @@ import (
 type databases struct {
 	feeds []*feed
 	sinks []postgres.Database
+
+	results results
 }
 
 // A feed is the source of all tables of a URL.
@@ -146,7 +148,7 @@ func (d *databases) Append(rows dataflow.Stream[row], t *connector.Table, opts .
 }
 
 func (d *databases) Upsert(rows dataflow.Table[row, row], t *connector.Table, opts ...dataflow.Option) error {
-	to := d.sinkOf(t)
+	to, rows := d.sinkOf(t), d.results.add(rows, t)
 	to.Others = map[string]postgres.OtherRows{
 		"delete": postgres.DeleteOthers, "keep": postgres.KeepOthers,
 	}[t.Options.OneOf("others", "delete", "keep")]
