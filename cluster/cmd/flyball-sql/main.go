@@ -4,6 +4,7 @@
 //	flyball-sql run job.sql                     run a script from the beginning
 //	flyball-sql run job.sql -state ./state      run it, or resume where it stopped
 //	flyball-sql plan job.sql -state ./state     show its steps, and which state a start would keep
+//	flyball-sql keep postgres://db/shop VIEW    keep a view of PostgreSQL current, as a table
 //	flyball-sql node -data ./data               take part in a cluster
 //	flyball-sql submit -apply job.sql           start or update the job "job" on a cluster
 //
@@ -16,6 +17,7 @@ import (
 
 	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/connect"
+	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/keep"
 	"github.com/flyball-stream/flyball/cluster/command"
 	"github.com/flyball-stream/flyball/dataflow"
 	_ "github.com/flyball-stream/flyball/dataflow/aws" // for iam:aws
@@ -37,5 +39,7 @@ func main() {
 		Usage: "run SQL on files, Kafka, PostgreSQL, object stores and HTTP, exactly once",
 		Read:  readScript,
 		Build: func(g *dataflow.Graph, file, text string) { sql.Run(g, file, text, connect.All(os.Stdout)) },
+
+		Drivers: []command.Driver{keep.Driver()},
 	}))
 }

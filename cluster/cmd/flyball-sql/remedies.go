@@ -57,7 +57,8 @@ var phrases = []struct{ inGo, inSQL string }{
 		"the checkpoint has output of the step for another service; give the table another name, and start once " +
 			"with -drop-state"},
 
-	// Failures.
+	// Failures. Only the command keep has other words for the first.
+	{", or count and drop them with SET on_error = 'drop'", ", or count and drop them with SET on_error = 'drop'"},
 	{"The step failed. Fix it and rerun; with -state the flow resumes from its last checkpoint. If bad records are " +
 		"the cause, dataflow.TryMap can send them to a stream.",
 		"The query failed. Fix it and rerun; with -state the script resumes from its last checkpoint."},

@@ -25,7 +25,7 @@ func lessons(t *testing.T, servers bool) map[string][]markdown.Block {
 	for _, page := range pages(t) {
 		blocks := markdown.Blocks(t, root+"/docs/"+page)
 		switch part, _, _ := strings.Cut(page, "/"); {
-		case page == "start/install.md", page == "start/sql.md": // see package install and flyball-sql
+		case page == "start/install.md", page == "start/sql.md", page == "start/keep.md": // see install and flyball-sql
 			continue
 		case page == "start/cluster.md": // goes on from the first flow
 			continue

@@ -2,6 +2,7 @@ package steps
 
 import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
@@ -39,8 +40,9 @@ func decodeFailure(c Change) failure {
 }
 
 func (f failure) err() error {
-	return operator.Permanent(operator.Errorf("%s%s; the row has %s; exclude such rows with WHERE or CASE, or count "+
-		"and drop them with SET on_error = 'drop'", f.Place, operator.Private(f.Cause), operator.Private(f.Columns)))
+	return operator.Permanent(operator.Errorf("%s%s; the row has %s; exclude such rows with WHERE or CASE%s", f.Place,
+		operator.Private(f.Cause), operator.Private(f.Columns),
+		remedy.Say(", or count and drop them with SET on_error = 'drop'")))
 }
 
 // failures are the rows that have failed before a step, and have not been retracted.

@@ -1,0 +1,94 @@
+// Package keep implements the command keep, which keeps views of PostgreSQL current as tables in their database.
+//
+// The schema flyball_keep (schema.sql) has the jobs, their views, and the script of each job. A command changes these
+// in one transaction (revise.go). Each process runs the stored script, and restarts when that has a new version
+// (run.go). So all processes of a job keep the same tables, whatever views their command lines name.
+package keep
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+
+	"github.com/flyball-stream/flyball/cluster/command"
+)
+
+// Exit codes beside those of all commands.
+const (
+	exitNo   = 3 // a view does not qualify, or its table differs
+	exitOpen = 4 // a table differs, but its view may have several right answers
+)
+
+const defaultJob = "keep"
+
+type flags struct {
+	Check       bool   `help:"say which views qualify, and why not; changes nothing"`
+	Verify      bool   `help:"compare the tables with PostgreSQL's answer; may block writers for a moment"`
+	Remove      bool   `help:"drop the tables of the views, or without a view all that keep has made"`
+	Suffix      string `default:"_live" help:"end of the names of new tables"`
+	Publication string `help:"existing publication for a new job, if the user does not own the tables"`
+}
+
+const examples = `
+  PROG keep -check postgres://app@db/shop      list the views that qualify
+  PROG keep postgres://app@db/shop revenue     keep the table revenue_live current
+  PROG keep env:DATABASE_URL                   resume, or stand by
+  PROG keep -verify env:DATABASE_URL           compare with PostgreSQL's answer
+  PROG keep -remove env:DATABASE_URL           remove the tables, the state and the slot`
+
+// Driver returns the command.
+func Driver() command.Driver {
+	f := new(flags)
+	return command.Driver{
+		Name: "keep", Args: "URL [VIEW]...", Usage: "keep views of PostgreSQL current, as tables in their database",
+		Flags: f, Examples: examples,
+		Run: func(ctx context.Context, h *command.Host, args []string) error {
+			k := &keeper{flags: *f, host: h, jobName: h.Flag("job"), db: database{address: args[0]}}
+			return k.execute(ctx, args[1:])
+		},
+	}
+}
+
+// A keeper executes one command line.
+type keeper struct {
+	flags
+	host    *command.Host
+	jobName string // "" if the user has named none
+	db      database
+}
+
+func (k *keeper) execute(ctx context.Context, views []string) error {
+	if err := cmp.Or(k.checkFlags(), k.db.export()); err != nil {
+		return &command.ExitError{Code: command.ExitUsage, Err: fmt.Errorf("keep: %w", err)}
+	}
+	adviseKeep()
+	if err := k.db.connect(ctx); err != nil {
+		return err
+	}
+	defer k.db.close()
+	switch {
+	case k.Check:
+		return k.check(ctx, views)
+	case k.Verify:
+		return k.verify(ctx, views)
+	case k.Remove:
+		return k.remove(ctx, views)
+	}
+	return k.run(ctx, views)
+}
+
+var plainName = regexp.MustCompile(`^\w{1,30}$`)
+
+func (k *keeper) checkFlags() error {
+	switch {
+	case k.Check && k.Verify, k.Remove && (k.Check || k.Verify):
+		return errors.New("choose one of -check, -verify and -remove")
+	case !plainName.MatchString(cmp.Or(k.jobName, defaultJob)), !plainName.MatchString(k.Suffix):
+		return errors.New("-job and -suffix take up to 30 letters, digits and underscores")
+	case k.host.Flag("copies-url") != "":
+		return errors.New("-copies-url: the state is in the database of the views, or with -state in a directory")
+	}
+	return nil
+}

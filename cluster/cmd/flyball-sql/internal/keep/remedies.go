@@ -1,0 +1,27 @@
+package keep
+
+import "github.com/flyball-stream/flyball/dataflow/remedy"
+
+// adviseKeep replaces the remedies for scripts, because the user has none to edit.
+func adviseKeep() {
+	for phrase, forScripts := range remedy.Phrases {
+		if words, ok := phrases[forScripts]; ok {
+			remedy.Phrases[phrase] = words
+		}
+	}
+	remedy.Phrases[remedy.DropBad] = "Correct or delete the row"
+	remedy.Phrases[remedy.DropRefused] = "; drop the constraint, unique index or trigger that refuses the row"
+}
+
+// phrases has the command's words by those for scripts.
+var phrases = map[string]string{
+	"publication = 'flyball'":               "-publication flyball",
+	", or give the table the option reread": "",
+	"leave it out of the script's table":    "leave it out of the view",
+
+	", or count and drop them with SET on_error = 'drop'": " in the view, or correct the row",
+	"recent(table, interval), windows, or fewer keys":     "-memory with -disk, or a view with fewer rows",
+
+	"The query failed. Fix it and rerun; with -state the script resumes from its last checkpoint.": "The tables keep " +
+		"their rows. Remove the cause, and repeat the command.",
+}

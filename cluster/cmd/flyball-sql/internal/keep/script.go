@@ -1,0 +1,69 @@
+package keep
+
+import (
+	"fmt"
+	"hash/crc32"
+	"regexp"
+	"strings"
+
+	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/imports"
+)
+
+// feed returns the name of the job's source, by which its slot is found.
+func (j *job) feed() string { return fmt.Sprintf("db-%08x", j.ID) }
+
+// sourceOptions returns the options of the tables that the job reads.
+func (j *job) sourceOptions(imports.Table) map[string]string {
+	o := map[string]string{"url": "env:" + urlVariable, "feed": j.feed(), "fixed_keys": "false", "auto_reread": "true"}
+	if j.Publication != "" {
+		o["publication"] = j.Publication
+	}
+	return o
+}
+
+var notPlain = regexp.MustCompile(`\W+`)
+
+// step returns a name for the view's table in scripts, which stays when the table is renamed.
+func (v *view) step() string {
+	plain := notPlain.ReplaceAllString(strings.TrimPrefix(v.Name, "public."), "_")
+	return fmt.Sprintf("%.40s_%08x", plain, crc32.ChecksumIEEE([]byte(v.Name)))
+}
+
+// sink returns the statement that writes a query to a table.
+func sink(step, table, options, query string) string {
+	return fmt.Sprintf("\nCREATE TABLE %s WITH (connector = 'postgres', url = 'env:%s',\n  table = %s, %s)\n  AS %s;\n",
+		identifier(step), urlVariable, literal(table), options, query)
+}
+
+func (v *view) sink() string {
+	return sink(v.step(), identifier(v.Target.Schema, v.Target.Name), "others = 'delete', create = 'index'",
+		"SELECT * FROM "+identifier(v.input.Schema, v.input.Name))
+}
+
+// progressStep returns the name by which the ledger tells the job's states from others.
+func (j *job) progressStep() string { return fmt.Sprintf("progress_%08x", j.ID) }
+
+// write returns the script for the declarations of the job's views and of the marks.
+func (j *job) write(declarations string) string {
+	const shared = "others = 'keep', create = 'nothing'"
+	script := declarations
+	for _, v := range j.views {
+		script += v.sink()
+	}
+	progress := fmt.Sprintf("SELECT %s::text AS job, %d AS version, max(id) AS mark, max(at) AS as_of "+
+		"FROM flyball_keep.marks", literal(j.Name), j.Version)
+	if readsClock(declarations) {
+		progress += " WHERE at <= now()" // the job's clock may be behind that of the server
+		script += sink("flyball_clocks", "flyball_keep.clocks", "key = 'job, mark', "+shared, "SELECT "+
+			literal(j.Name)+"::text AS job, id AS mark, now() AS clock FROM flyball_keep.marks WHERE is_probe")
+	}
+	script += sink(j.progressStep(), "flyball_keep.progress", "key = 'job', after_others = true, "+shared, progress)
+
+	for _, v := range j.views {
+		if v.input != v.Source { // each session has another schema for temporary views
+			name := regexp.MustCompile(v.input.Schema + `("?\."?` + v.step() + ")")
+			script = name.ReplaceAllString(script, "flyball_keep$1")
+		}
+	}
+	return script
+}
