@@ -64,6 +64,7 @@ type app struct {
 	logFlags       logFlags
 	historyFlags   historyFlags
 	submitFlags    submitFlags
+	scriptFlags    scriptFlags
 	devFlags       devFlags
 	confirmFlags   confirmFlags // of the commands that delete state
 }

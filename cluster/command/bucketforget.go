@@ -16,7 +16,11 @@ func (a *app) forgetBucket(ctx context.Context, g *plan.Graph) error {
 	if err != nil {
 		return usagef("-copies-url: %w", err)
 	}
-	if err := a.forgetLeased(ctx, g, lease.New(store, standby.Name()), url); err != nil {
+	err = a.forgetLeased(ctx, g, lease.New(store, standby.Name()), url)
+	if err == nil && a.language != nil {
+		err = store.Delete(ctx, []string{expansionName})
+	}
+	if err != nil {
 		return fmt.Errorf("forget %s: %w", url, err)
 	}
 	_, err = fmt.Fprintf(a.Stdout, "the state of flow %s in %s is forgotten\n", g.Flow, url)

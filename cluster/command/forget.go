@@ -48,6 +48,9 @@ func (a *app) forget(ctx context.Context, cmd *cli.Command) error {
 	if err == nil {
 		err = actors.Forget(ctx, p.Graph, store, dir)
 	}
+	if err == nil {
+		err = forgetExpansion(dir)
+	}
 	if err = errors.Join(err, store.Close()); err != nil {
 		return fmt.Errorf("forget %s: %w", dir, err)
 	}

@@ -95,8 +95,9 @@ func (a *app) run(ctx context.Context, cmd *cli.Command) error {
 	c.Engine.Memory, c.Engine.Logger = memory.NewController(a.machine(), a.Env), a.logger()
 	tracing.Add(&c.Engine, a.TracerProvider, p.Graph.Flow, p.Graph.Flow)
 	c.IsServed, c.Print = a.settings.HTTP != "", a.tell
-	pace := report.NewPace(a.now())
+	pace, expansion := report.NewPace(a.now()), a.newExpansionSaver(c.Engine)
 	c.Observe = func(s stats.Job, now time.Time) {
+		expansion.observe(s, now)
 		picture.add(s, now)
 		if !a.settings.Quiet {
 			a.out.show(report.Line(pace.Observe(s, now), a.out.width()-1))

@@ -24,6 +24,13 @@ type Language struct {
 	Usage string
 	// Read returns the text of a file, in UTF-8.
 	Read func(path string) (string, error)
+	// NeedsExpansion, if not nil, reports whether a script imports declarations. Expand then returns a text that has
+	// them, which Build gets in its place. That text is stored with the job, so a restart does not call Expand.
+	NeedsExpansion func(file, text string) bool
+	Expand         func(ctx context.Context, file, text string) (string, error)
+	// WithQuery, if not nil, returns a script with the query of the flag -c in place of its outputs. The text is empty
+	// if the query stands alone.
+	WithQuery func(file, text, query string) (string, error)
 	// Build adds the steps of a script.
 	Build func(g *dataflow.Graph, file, text string)
 	// Drivers are further commands.
@@ -34,15 +41,41 @@ type Language struct {
 func WithLanguage(o Options, l Language) Options {
 	o.language = &l
 	o.Flows = []*dataflow.Flow{dataflow.Define(l.Name, dataflow.ExactlyOnce, func(g *dataflow.Graph, p scriptParams) {
-		l.Build(g, p.File, p.Text)
+		l.Build(g, p.File, p.expanded())
 	})}
 	return o
 }
 
 // scriptParams are the parameters of the flow of a language; see package script.
 type scriptParams struct {
-	File string `flag:"flyball.script-file" help:"-"`
-	Text string `flag:"flyball.script" help:"-"`
+	File      string `flag:"flyball.script-file" help:"-"`
+	Text      string `flag:"flyball.script" help:"-"`
+	Expansion string `flag:"flyball.script-expansion" help:"-"` // a record; see expansion.go
+}
+
+// expanded returns the text that the flow is built from.
+func (p scriptParams) expanded() string { return cmp.Or(expansionIn(p.Expansion), p.Text) }
+
+// scriptFlags are the flags of the commands that take a script.
+type scriptFlags struct {
+	Query    string `flag:"c" help:"query to print, alone or on the tables and views of the script"`
+	Reimport bool   `help:"read the catalog and the files again, although the script is unchanged"`
+	Expand   bool   `help:"print the script with the declarations that it imports, and no plan"`
+}
+
+// scriptFlagsOf returns those of these flags that a command has.
+func (a *app) scriptFlagsOf(command string) []*param {
+	var names []string
+	if a.language.WithQuery != nil && (command == "run" || command == "plan") {
+		names = append(names, "c")
+	}
+	if a.language.NeedsExpansion != nil && command != "forget" {
+		names = append(names, "reimport")
+	}
+	if a.language.NeedsExpansion != nil && command == "plan" {
+		names = append(names, "expand")
+	}
+	return selectParams(paramsIn(&a.scriptFlags), names...)
 }
 
 func isScript(params any) bool {
@@ -70,7 +103,9 @@ var forScripts = strings.NewReplacer("the flow", "the script", "a flow", "a scri
 func (a *app) takeScripts(root *cli.Command) {
 	root.Usage, root.Command("run").Usage = a.language.Usage, "run a script"
 	for _, name := range []string{"run", "plan", "forget"} {
-		a.takeScript(root.Command(name), a.invocation)
+		c := root.Command(name)
+		c.Action = a.expanding(c.Action)
+		a.takeScript(c, a.invocation)
 	}
 	for _, d := range a.language.Drivers {
 		root.Commands = slices.Insert(root.Commands, 1, a.driverCommand(d))
@@ -83,18 +118,55 @@ func (a *app) takeScripts(root *cli.Command) {
 
 // takeScript lets a command read its argument into the parameters of an invocation before it acts.
 func (a *app) takeScript(c *cli.Command, i *invocation) {
-	act := c.Action
-	c.ArgsUsage, c.Action = "SCRIPT", func(ctx context.Context, cmd *cli.Command) error {
-		path := cmd.Args().First()
-		text, err := a.language.Read(path)
+	act, own := c.Action, a.scriptFlagsOf(c.Name)
+	query := selectParams(own, "c")
+	c.ArgsUsage, c.Flags = "SCRIPT", append(c.Flags, flags(own, "Script")...)
+	if len(query) > 0 {
+		c.ArgsUsage = "[SCRIPT]"
+	}
+	c.Action = func(ctx context.Context, cmd *cli.Command) error {
+		file, text, err := a.readScript(cmd, len(query) > 0 && query[0].set)
 		if err != nil {
 			return err
 		}
-		file := strings.ToValidUTF8(filepath.Clean(path), "\ufffd")
 		if err := i.setArguments([]string{script.FileFlag + "=" + file, script.TextFlag + "=" + text}); err != nil {
 			return err
 		}
 		return act(ctx, cmd)
+	}
+}
+
+// readScript returns the script that a command line names.
+func (a *app) readScript(cmd *cli.Command, hasQuery bool) (file, text string, err error) {
+	switch path := cmd.Args().First(); {
+	case hasQuery && strings.TrimSpace(a.scriptFlags.Query) == "":
+		err = usagef("-c: want a query")
+	case cmd.Args().Present():
+		file = strings.ToValidUTF8(filepath.Clean(path), "\ufffd")
+		text, err = a.language.Read(path)
+	case hasQuery:
+		file = queryFile
+	default:
+		err = usagef("%s: want SCRIPT after the flags, or -c QUERY", cmd.Name)
+	}
+	if err != nil || !hasQuery {
+		return file, text, err
+	}
+	text, err = a.language.WithQuery(file, text, a.scriptFlags.Query)
+	return file, text, cmp.Or(a.isolateQuery(), err)
+}
+
+// expanding returns an action that expands the script before it acts.
+func (a *app) expanding(act cli.ActionFunc) cli.ActionFunc {
+	return func(ctx context.Context, cmd *cli.Command) error {
+		if err := a.expand(ctx, a.invocation, a.recordsOfState); err != nil {
+			return err
+		}
+		if !a.scriptFlags.Expand {
+			return act(ctx, cmd)
+		}
+		_, err := fmt.Fprintln(a.Stdout, strings.TrimRight(a.params.(*scriptParams).expanded(), "\n"))
+		return err
 	}
 }
 
@@ -112,6 +184,9 @@ func (a *app) submitScriptCommand(how []*param) *cli.Command {
 			path := cmd.Args().First()
 			if a.submitFlags.Name = cmp.Or(a.submitFlags.Name, jobNameOf(path)); a.submitFlags.Name == "" {
 				return usagef("submit %s: name the job with -name", path)
+			}
+			if err := a.expand(ctx, i, a.recordsOfJob); err != nil {
+				return err
 			}
 			return a.submit(ctx, i)
 		},

@@ -185,6 +185,9 @@ func passwordWarnings(arguments []string) (warnings []string) {
 		name, _, _ := strings.Cut(argument, "=")
 		switch {
 		case redact.Argument(argument) == argument:
+		case name == script.ExpansionFlag:
+			warnings = append(warnings, "the imported declarations seem to have a password, which all nodes store in "+
+				"plain text; see plan -expand")
 		case name == script.TextFlag:
 			warnings = append(warnings, "the script seems to have a password, which all nodes store in plain text; "+
 				"write env:NAME or @FILE")

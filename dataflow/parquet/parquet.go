@@ -62,7 +62,7 @@ const (
 )
 
 func newFormat(record reflect.Type, opts []Option) *container.Format {
-	f := &container.Format{Extension: extension, IsBinary: true, Sections: countRowGroups}
+	f := &container.Format{Extension: extension, IsBinary: true, Sections: countRowGroups, Describe: describeColumns}
 	f.Dynamic = func(written reflect.Type, read []string) *container.Format { return newDynamic(written, read, opts) }
 	var o options
 	var invalid error

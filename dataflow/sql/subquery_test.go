@@ -95,12 +95,12 @@ func TestDependentSubqueryInInsert(t *testing.T) {
 func TestFunctionsAreRefusedAtTheirCalls(t *testing.T) {
 	t.Parallel()
 	for body, want := range map[string]string{
-		"LANGUAGE c AS 'library', 'f'":                                                   "the language c",
-		"LANGUAGE sql AS 'DELETE FROM t RETURNING id'":                                   "not one query",
-		"BEGIN ATOMIC END":                                                               "not one query",
-		"SET search_path = other RETURN a":                                               "SET search_path",
-		"RETURN f(a)":                                                                    "recursion",
-		"LANGUAGE plpgsql AS 'BEGIN LOOP END LOOP; END'":                                 "LOOP at",
+		"LANGUAGE c AS 'library', 'f'":                   "the language c",
+		"LANGUAGE sql AS 'DELETE FROM t RETURNING id'":   "not one query",
+		"BEGIN ATOMIC END":                               "not one query",
+		"SET search_path = other RETURN a":               "SET search_path",
+		"RETURN f(a)":                                    "recursion",
+		"LANGUAGE plpgsql AS 'BEGIN LOOP END LOOP; END'": "LOOP at",
 		"LANGUAGE plpgsql AS 'BEGIN RETURN a; EXCEPTION WHEN others THEN RETURN 0; END'": "EXCEPTION at",
 		"LANGUAGE plpgsql AS 'BEGIN SELECT v INTO STRICT a FROM t; RETURN a; END'":       "STRICT at",
 		"LANGUAGE plpgsql AS 'BEGIN IF a > 0'":                                           "the end at",

@@ -3,6 +3,7 @@
 //
 //	flyball-sql run job.sql                     run a script from the beginning
 //	flyball-sql run job.sql -state ./state      run it, or resume where it stopped
+//	flyball-sql run -c "SELECT * FROM 'a.csv'"  run one query
 //	flyball-sql plan job.sql -state ./state     show its steps, and which state a start would keep
 //	flyball-sql keep postgres://db/shop VIEW    keep a view of PostgreSQL current, as a table
 //	flyball-sql node -data ./data               take part in a cluster
@@ -17,6 +18,7 @@ import (
 
 	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/connect"
+	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/imports"
 	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/keep"
 	"github.com/flyball-stream/flyball/cluster/command"
 	"github.com/flyball-stream/flyball/dataflow"
@@ -40,6 +42,9 @@ func main() {
 		Read:  readScript,
 		Build: func(g *dataflow.Graph, file, text string) { sql.Run(g, file, text, connect.All(os.Stdout)) },
 
-		Drivers: []command.Driver{keep.Driver()},
+		Drivers:        []command.Driver{keep.Driver()},
+		NeedsExpansion: imports.IsNeeded,
+		Expand:         imports.Expand,
+		WithQuery:      imports.WithQuery,
 	}))
 }

@@ -65,7 +65,9 @@ func Argument(argument string) string {
 	return maskAll(argument, inArgument)
 }
 
-func isScript(argument string) bool { return strings.HasPrefix(argument, script.TextFlag+"=") }
+func isScript(argument string) bool {
+	return strings.HasPrefix(argument, script.TextFlag+"=") || strings.HasPrefix(argument, script.ExpansionFlag+"=")
+}
 
 // inScript matches the strings and comments of a script. Each is masked alone; otherwise all from the port of a URL to
 // the next @ would count as a password.

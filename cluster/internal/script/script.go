@@ -8,11 +8,14 @@ import "strings"
 const (
 	FileFlag = "flyball.script-file"
 	TextFlag = "flyball.script"
+	// ExpansionFlag has the script with the declarations that it imports. Other scripts have no such argument.
+	ExpansionFlag = "flyball.script-expansion"
 )
 
 // Arguments are the arguments of a job.
 type Arguments struct {
 	File, Text string   // of its script; empty if it has none
+	Expansion  string   // see ExpansionFlag
 	Flags      []string // all others, as "name=value"
 }
 
@@ -24,6 +27,8 @@ func Split(arguments []string) (a Arguments) {
 			a.File = value
 		case TextFlag:
 			a.Text = value
+		case ExpansionFlag:
+			a.Expansion = value
 		default:
 			a.Flags = append(a.Flags, argument)
 		}

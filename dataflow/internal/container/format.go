@@ -56,6 +56,9 @@ type Format struct {
 	// a type. It reads some columns into a []any of their number: nil, bool, int64, float32, float64, json.Number,
 	// string, []byte, time.Time, dynamic.Clock, time.Duration, and []any and map[string]any of these.
 	Dynamic func(written reflect.Type, read []string) *Format
+	// Describe, if not nil, returns the columns of a file, with types of PostgreSQL such as int8 and text[]. A column
+	// that is always null has the type "".
+	Describe func(f *io.SectionReader) (names, types []string, err error)
 }
 
 // A Buffer collects records in memory.

@@ -3,7 +3,7 @@
 package outline
 
 import (
-	"fmt"
+	"errors"
 	"slices"
 	"sort"
 	"strings"
@@ -56,12 +56,13 @@ type Statement struct {
 	References []*Reference
 	// Options are those of Import or CreateTable. The server of the former is the option connector.
 	Options *connector.Options
+	// OptionsEnd is the offset of the parenthesis behind the options of a CreateTable.
+	OptionsEnd int
 
 	// Blank is the offset behind the opening parenthesis of a CreateTable without columns, or 0. HasConstraints says
-	// that the parentheses are not empty, and Key has the columns of a primary key in them.
+	// that the parentheses are not empty.
 	Blank          int
 	HasConstraints bool
-	Key            []string
 
 	// Query is the query of CreateAs, and Columns has the names that the statement gives to its columns.
 	Query   Span
@@ -174,6 +175,11 @@ func (s *Script) describeImport(st *Statement, n *ast.ImportForeignSchemaStmt) {
 func (s *Script) describeTable(st *Statement, n *ast.CreateStmt, tokens []*ast.ScanToken) {
 	st.Verb, st.Name = CreateTable, relationName(n.Relation)
 	st.Options = bind.OptionsOf(s.source.At(n.Relation.Location), n.Options)
+	for _, t := range tokens {
+		if t.Token == closing {
+			st.OptionsEnd = int(t.Start)
+		}
+	}
 	if n.InhRelations != nil || n.OfTypename != nil {
 		return
 	}
@@ -181,14 +187,16 @@ func (s *Script) describeTable(st *Statement, n *ast.CreateStmt, tokens []*ast.S
 		if e.GetConstraint() == nil {
 			return
 		}
-		st.Key = append(st.Key, words(e.GetConstraint().Keys)...)
 	}
 	st.Blank, st.HasConstraints = int(tokens[indexOf(tokens, opening)].End), len(n.TableElts) > 0
 }
 
-// Errorf returns an error that begins with the position of a byte.
-func (s *Script) Errorf(offset int, format string, args ...any) error {
-	return &fault.Error{At: s.source.At(int32(offset)), Err: fmt.Errorf(format, args...)}
+// Locate gives an error the position of a byte. If it wraps one that has a position, Locate returns that.
+func (s *Script) Locate(offset int, err error) error {
+	if located, ok := errors.AsType[*fault.Error](err); ok {
+		return located
+	}
+	return &fault.Error{At: s.source.At(int32(max(offset, 0))), Err: err}
 }
 
 // Resume returns white space and a comment, behind which a text has the position of a byte of the script.

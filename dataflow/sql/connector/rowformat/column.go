@@ -24,6 +24,8 @@ type column struct {
 	zone *time.Location
 	// timeUnit and dateOrder are the options time_unit and date_order.
 	timeUnit, dateOrder string
+	// isInferred is the option inferred: the type is a guess from a sample.
+	isInferred bool
 }
 
 func columnsOf(t *connector.Table) (all []column) {
@@ -42,6 +44,7 @@ func textColumnsOf(t *connector.Table) []column {
 	for i := range all {
 		all[i].timeUnit = t.Options.OneOf("time_unit", "s", "ms", "us", "ns")
 		all[i].dateOrder = t.Options.OneOf("date_order", "dmy", "mdy")
+		all[i].isInferred = t.Options.Bool("inferred", false)
 	}
 	return all
 }
@@ -84,6 +87,10 @@ func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // blame names the column in an error, which may quote its value.
 func (c *column) blame(err error) error {
+	if c.isInferred {
+		return operator.Errorf("column %q: %s; its type was inferred from other rows, so declare the columns that "+
+			"plan -expand shows, with a wider type for this one", c.Name, operator.Private(err.Error()))
+	}
 	return operator.Errorf("column %q: %s", c.Name, operator.Private(err.Error()))
 }
 
@@ -97,6 +104,11 @@ func (c *column) checkNull() error {
 
 // parse parses a value of the column, or an element of one.
 func (c *column) parse(text string, t row.Type) (row.Value, error) {
+	if c.isInferred {
+		if err := checkInferred(text, t.Kind); err != nil {
+			return row.Value{}, err
+		}
+	}
 	if isISO := len(text) >= 10 && text[4] == '-' && text[7] == '-'; t.Kind.IsTime() && !isISO {
 		return c.parseTime(strings.TrimSpace(text), t)
 	} else if t.Kind.IsTime() && len(text) == len("2006-01-02 15:04") && text[13] == ':' {

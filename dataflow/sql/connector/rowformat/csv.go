@@ -39,9 +39,8 @@ func csvOptions(o *connector.Options) plaintext.CSV {
 	return c
 }
 
-// CSVInput returns the decoder of CSV files.
-func CSVInput(t *connector.Table) Lines[connector.Row] {
-	o, columns := t.Options, textColumnsOf(t)
+// csvInputOptions returns the options of a source.
+func csvInputOptions(o *connector.Options) plaintext.CSV {
 	c := csvOptions(o)
 	c.MultiLine, c.Comment = true, o.Text("comment")
 	c.Quotes = map[string]plaintext.Quotes{
@@ -50,6 +49,12 @@ func CSVInput(t *connector.Table) Lines[connector.Row] {
 	c.Repeats = map[string]plaintext.Repeats{
 		"skip": plaintext.SkipRepeats, "keep": plaintext.KeepRepeats,
 	}[o.OneOf("repeated_headers", "skip", "keep")]
+	return c
+}
+
+// CSVInput returns the decoder of CSV files.
+func CSVInput(t *connector.Table) Lines[connector.Row] {
+	columns, c := textColumnsOf(t), csvInputOptions(t.Options)
 	return Lines[row.Row]{lines.Codec{
 		Extension: ".csv", NewCSV: func() *plaintext.CSVDecoder { return newCSVDecoder(columns, c) },
 	}}
@@ -91,6 +96,11 @@ func (c *column) csvSetter(to *row.Value, n plaintext.Notation) func(unsafe.Poin
 		return func(unsafe.Pointer, []byte) error { return nil }
 	case isNumeric(k):
 		return func(_ unsafe.Pointer, text []byte) (err error) {
+			if c.isInferred {
+				if err := checkInferred(view(text), k); err != nil {
+					return c.blame(err)
+				}
+			}
 			if i, ok := plaintext.ParseSmallInt(text); ok && k.IsInt() && k.Holds(i) {
 				to.Kind, to.N = k, i
 			} else {

@@ -1,5 +1,5 @@
 // Package connect has the connectors of flyball-sql. They turn the options of a table into a source or sink of the
-// packages below dataflow. None reads a secret or does I/O while the graph is built.
+// packages below dataflow. None reads a secret or does I/O while the graph is built; [Infer] does both before.
 package connect
 
 import (

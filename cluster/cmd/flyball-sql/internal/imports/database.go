@@ -2,7 +2,6 @@ package imports
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/flyball-stream/flyball/dataflow/sql/connector"
@@ -78,24 +77,11 @@ func (d *database) follow(
 	for _, r := range references {
 		name, err := d.resolve(ctx, r, s.of(r.Name))
 		if err != nil {
-			return nil, locate(in, r.Offset(), err)
+			return nil, in.Locate(r.Offset(), err)
 		}
 		edits = append(edits, redirect(r, name)...)
 	}
 	return edits, nil
-}
-
-// A locatedError is an error with a position.
-type locatedError struct{ error }
-
-func (e locatedError) Unwrap() error { return e.error }
-
-// locate gives an error a position, unless it has one.
-func locate(in *outline.Script, offset int, err error) error {
-	if _, ok := errors.AsType[locatedError](err); ok {
-		return err
-	}
-	return locatedError{in.Errorf(max(offset, 0), "%w", err)}
 }
 
 // refuse returns the error for an object that scripts cannot have.

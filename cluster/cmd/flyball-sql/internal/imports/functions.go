@@ -78,7 +78,7 @@ func (d *database) declareFunction(ctx context.Context, f functionEntry, name ou
 	text := functionHead.ReplaceAllLiteralString(strings.TrimSpace(definition), "CREATE FUNCTION "+name.String())
 	s, err := outline.Parse("function "+f.label(), text)
 	if err != nil {
-		return locatedError{err}
+		return err
 	}
 
 	// The names in a string are looked up at each call.
@@ -97,7 +97,7 @@ func (d *database) declareFunction(ctx context.Context, f functionEntry, name ou
 		}
 		used, err := d.resolve(ctx, r, search{path: path}.of(r.Name))
 		if err != nil {
-			return locate(s, r.Offset(), err)
+			return s.Locate(r.Offset(), err)
 		}
 		edits, readsRows = append(edits, redirect(r, used)...), readsRows || d.all.readsRows[used]
 	}

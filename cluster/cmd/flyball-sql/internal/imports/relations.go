@@ -125,7 +125,7 @@ func (d *database) declareView(ctx context.Context, r *relation) error {
 	}
 	for _, x := range dependencies { // the binder would take a built-in operator or cast for it
 		if !calls[x.OID] && !x.InExtension {
-			return locate(s, 0, refuse("the user-defined operator or cast with "+x.Description, "call its function"))
+			return s.Locate(0, refuse("the user-defined operator or cast with "+x.Description, "call its function"))
 		}
 	}
 	d.all.add(r.local, s.File, edited(s.Text, edits), true)
@@ -145,5 +145,5 @@ func (d *database) parseView(ctx context.Context, r *relation) (s *outline.Scrip
 			return s, query, nil
 		}
 	}
-	return nil, "", locatedError{err}
+	return nil, "", err
 }

@@ -45,7 +45,7 @@ func (d *database) compute(ctx context.Context, r *relation, c columnEntry) erro
 	const head, tail = "SELECT ", " FROM t"
 	s, err := outline.Parse("column "+r.label()+"."+outline.Quote(c.Name), head+c.Formula+tail)
 	if err != nil {
-		return locatedError{err}
+		return err
 	}
 	references := s.Statements[0].References
 	last := len(references) - 1
@@ -105,7 +105,7 @@ func (r *relation) declaration() string {
 	}
 	for _, o := range r.options {
 		if o.Name != "connector" && o.Name != "table" && !slices.Contains(unfit, o.Name) {
-			options += ", " + outline.Quote(o.Name) + " = " + outline.Literal(o.Value)
+			options += ", " + optionText(o)
 		}
 	}
 	return outline.Begin("table "+r.label()) + "CREATE TABLE " + r.local.String() + " (" + strings.Join(parts, ", ") +

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/flyball-stream/flyball/dataflow/sql/connector"
 	"github.com/flyball-stream/flyball/dataflow/sql/outline"
 )
 
@@ -118,4 +119,22 @@ func (o Object) label() string {
 
 func (o Object) name(class outline.Class) outline.Name {
 	return outline.Name{Class: class, Schema: o.Schema, Name: o.Name}
+}
+
+func insertion(offset int, text string) edit {
+	return edit{outline.Span{Start: offset, End: offset}, text}
+}
+
+func optionText(o connector.Option) string {
+	return outline.Quote(o.Name) + " = " + outline.Literal(o.Value)
+}
+
+// behindSettings returns the offset of a script's first statement other than SET and IMPORT.
+func behindSettings(s *outline.Script) int {
+	for _, st := range s.Statements {
+		if st.Verb != outline.Set && st.Verb != outline.Import {
+			return st.Start
+		}
+	}
+	return len(s.Text)
 }

@@ -1,0 +1,271 @@
+package imports
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow/postgres"
+	"github.com/flyball-stream/flyball/dataflow/sql/outline"
+)
+
+// An expansion writes the declarations that one script lacks.
+type expansion struct {
+	*outline.Script
+	all       *declarations
+	databases map[postgres.Database]*database
+	imports   []source
+	edits     []edit
+	own       map[outline.Name]*outline.Statement // the first declaration of each name, by its key
+	blanks    map[*outline.Statement]*blank
+}
+
+// A source is an import with its database.
+type source struct {
+	*outline.Statement
+	db *database
+}
+
+// A blank is a table of PostgreSQL that is declared without columns.
+type blank struct {
+	db  *database
+	oid uint32
+}
+
+// IsNeeded reports whether [Expand] has anything to do for a script. It does no I/O.
+func IsNeeded(file, text string) bool {
+	s, err := outline.Parse(file, text)
+	if err != nil {
+		path, _ := outline.FirstPath(text)
+		return path != ""
+	}
+	return slices.ContainsFunc(s.Statements, func(st *outline.Statement) bool {
+		return st.Verb == outline.Import || st.Blank != 0
+	})
+}
+
+// Expand returns a script with declarations in place of its imports, and with columns in all its tables. Messages about
+// the result have the lines of the original. They call it by the name file.
+func Expand(ctx context.Context, file, text string) (string, error) {
+	text = declareFiles(file, text)
+	s, err := outline.Parse(file, text)
+	if err != nil {
+		return text, nil // the binder reports it, with an excerpt
+	}
+	e := &expansion{
+		Script: s, all: newDeclarations(), databases: map[postgres.Database]*database{},
+		own: map[outline.Name]*outline.Statement{}, blanks: map[*outline.Statement]*blank{},
+	}
+	defer e.close(ctx)
+
+	for _, st := range s.Statements {
+		if err := e.add(ctx, st); err != nil {
+			return "", s.Locate(st.Start, err)
+		}
+	}
+	for _, st := range s.Statements {
+		for _, r := range st.References {
+			if err := e.resolve(ctx, st, r); err != nil {
+				return "", s.Locate(r.Offset(), err)
+			}
+		}
+	}
+	return e.text()
+}
+
+// add notes what a statement declares or imports.
+func (e *expansion) add(ctx context.Context, st *outline.Statement) (err error) {
+	key := st.Name.Key()
+	if e.own[key] != nil && key.Class == outline.Relation {
+		return fmt.Errorf("%q exists already; choose another name", key.Name)
+	}
+	e.own[key], e.all.taken[key] = cmp.Or(e.own[key], st), true
+	switch {
+	case st.Verb == outline.Import:
+		err = e.addImport(ctx, st)
+	case st.Blank != 0 && strings.EqualFold(st.Options.Text("connector"), "postgres"):
+		e.blanks[st], err = e.addBlank(ctx, st)
+	case st.Blank != 0:
+		err = e.inferColumns(ctx, st)
+	}
+	return err
+}
+
+func (e *expansion) close(ctx context.Context) {
+	for _, d := range e.databases {
+		d.close(ctx)
+		_ = d.tx.Conn().Close(ctx) // it has changed nothing
+	}
+}
+
+// open returns the database of a statement, and removes the statement from the script.
+func (e *expansion) open(ctx context.Context, st *outline.Statement) (*database, error) {
+	e.edits = append(e.edits, removal(e.Script, st.Span))
+	address := postgres.Database{URL: st.Options.Text("url"), Password: st.Options.Secret("password")}
+	if d := e.databases[address]; d != nil {
+		return d, nil
+	}
+	conn, err := address.Connect(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read the catalog: %w", err)
+	}
+	c, err := openCatalog(ctx, conn)
+	if err != nil {
+		_ = conn.Close(ctx) // the first error counts
+		return nil, fmt.Errorf("read the catalog: %w", err)
+	}
+	e.databases[address] = newDatabase(c, e.all)
+	return e.databases[address], nil
+}
+
+// removal returns the edit that removes a span, with a semicolon directly behind it, and keeps the positions of the
+// rest.
+func removal(s *outline.Script, span outline.Span) edit {
+	if strings.HasPrefix(s.Text[span.End:], ";") {
+		span.End++
+	}
+	if strings.HasPrefix(s.Text[span.End:]+"\n", "\n") {
+		return edit{span, strings.Repeat("\n", strings.Count(s.Text[span.Start:span.End], "\n"))}
+	}
+	return edit{span, s.Resume(span.End)}
+}
+
+func (e *expansion) addImport(ctx context.Context, st *outline.Statement) error {
+	switch o := st.Options; {
+	case o.Text("connector") != "postgres":
+		return fmt.Errorf("there is no server %q; write FROM SERVER postgres", o.Text("connector"))
+	case o.Text("url") == "":
+		return o.Fail("url", "it is missing; add OPTIONS (url 'postgres://USER@HOST/DATABASE')")
+	case o.Text("table") != "":
+		return o.Fail("table", "an import has none; write LIMIT TO (table) behind the schema")
+	case st.From == allSchemas && st.Into != "public":
+		return fmt.Errorf("with %q, all schemas keep their names; write INTO public", allSchemas)
+	}
+	d, err := e.open(ctx, st)
+	if err != nil {
+		return err
+	}
+	d.imports, e.imports = append(d.imports, st), append(e.imports, source{st, d})
+	schemas, err := d.schemas(ctx)
+	if err == nil && st.From != allSchemas && !slices.Contains(schemas, st.From) {
+		err = fmt.Errorf("the database has no schema %q; write %q for all, or use one of: %.500s", st.From, allSchemas,
+			joined(schemas, outline.Quote))
+	}
+	return err
+}
+
+func (e *expansion) addBlank(ctx context.Context, st *outline.Statement) (*blank, error) {
+	if st.Options.Required("url", "postgres://USER@HOST/DATABASE") == "" {
+		return nil, st.Options.Err()
+	}
+	if st.HasConstraints {
+		return nil, fmt.Errorf("%s gets its key from the database; write (), or declare the columns, too", st.Name)
+	}
+	d, err := e.open(ctx, st)
+	if err != nil {
+		return nil, err
+	}
+	name := cmp.Or(st.Options.Text("table"), st.Name.String())
+	oid, err := d.oidOf(ctx, name)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("table %s: %w", name, err)
+	case oid == 0:
+		return nil, fmt.Errorf("the database has no table %s; name another with the option table", name)
+	case d.blanks[oid] != nil:
+		return nil, fmt.Errorf("%s is the same table as %s; use that", st.Name, d.blanks[oid].Name)
+	}
+	d.blanks[oid] = st
+	if d.defaults == nil {
+		d.defaults = st.Options.List
+	}
+	return &blank{d, oid}, nil
+}
+
+// resolve imports the object that a reference in a statement means, unless the script has declared it before. The body
+// of a function also sees later declarations, because it is bound at its calls.
+func (e *expansion) resolve(ctx context.Context, in *outline.Statement, r *outline.Reference) error {
+	if own := e.own[r.Name.Key()]; own != nil && (own.Start < in.Start || in.Verb == outline.CreateFunction) {
+		b := e.blanks[own]
+		if b == nil {
+			return nil
+		}
+		t, err := b.db.relation(ctx, b.oid)
+		if err != nil {
+			return err
+		}
+		return b.db.refer(ctx, t, r)
+	}
+	for _, s := range e.imports {
+		name, err := s.db.resolve(ctx, r, search{path: s.pathOf(r.Name)})
+		if err != nil || name.Name != "" {
+			e.edits = append(e.edits, redirect(r, name)...)
+			return err
+		}
+	}
+	if r.Name.Class == outline.Relation && len(e.imports) > 0 {
+		return e.missing(ctx, r.Name)
+	}
+	return nil
+}
+
+// pathOf returns the schemas of the database in which an import looks for a name of the script. Types and functions
+// are also found as the database would find them, because tables of any schema use them.
+func (s source) pathOf(name outline.Name) (path []string) {
+	isRelation := name.Class == outline.Relation
+	if isRelation && !lists(s.Statement, name.Name) {
+		return nil
+	}
+	if name.Schema == "" {
+		path = append(path, "pg_catalog")
+	}
+	if withSchema(name).Schema == s.Into {
+		path = append(path, s.From)
+	}
+	if !isRelation || s.From == allSchemas {
+		path = append(path, search{path: s.db.path}.of(name).path...)
+	}
+	return path
+}
+
+// missing returns the error for a relation that neither the script nor an import has.
+func (e *expansion) missing(ctx context.Context, name outline.Name) error {
+	remedy := "check its spelling, or declare it before this statement"
+	for _, s := range slices.Backward(e.imports) {
+		similar, err := list[Object](ctx, s.db.catalog, findSimilar, name.Name)
+		if err != nil {
+			return err
+		}
+		if len(similar) > 0 {
+			remedy = "the database has " + similar[0].name(0).String() + ", so import that, and name it with the " +
+				"schema behind INTO"
+		}
+	}
+	return fmt.Errorf("there is no table or view %s in the script or its imports; %s", name, remedy)
+}
+
+// text returns the result. The declarations come behind the script's settings.
+func (e *expansion) text() (string, error) {
+	if len(e.databases) == 0 {
+		return edited(e.Text, e.edits), nil
+	}
+	var set, zones []string
+	first := behindSettings(e.Script)
+	for _, st := range e.Statements {
+		if st.Verb == outline.Set {
+			set = append(set, st.Name.Name)
+		}
+	}
+	for _, d := range e.databases {
+		zones = append(zones, d.zone)
+	}
+	slices.Sort(zones)
+	if zones = slices.Compact(zones); len(zones) > 1 && !slices.Contains(set, "timezone") {
+		return "", e.Locate(0, fmt.Errorf("the databases have the time zones %s; choose one with SET timezone",
+			strings.Join(zones, " and ")))
+	}
+	head := insertion(first, settings(zones[0], set)+e.all.text()+e.Resume(first))
+	return edited(e.Text, append(e.edits, head)), nil
+}

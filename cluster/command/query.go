@@ -1,0 +1,31 @@
+package command
+
+import (
+	"crypto/rand"
+	"strings"
+)
+
+// queryFile is the name of the flag -c's text in messages.
+const queryFile = "query"
+
+// flagsOfJob are the flags that tie a run to a job's state or address.
+var flagsOfJob = []string{
+	"state", "job", "copies-url", "copies-lag", "standby", "from", "from-label", "reread", "spill-dir", "http",
+}
+
+// isolateQuery makes the run of a query a job of its own, without state. The environment may be that of the script's
+// job, as in its container, so variables for these flags are ignored.
+func (a *app) isolateQuery() error {
+	for _, p := range selectParams(a.settingFlags, flagsOfJob...) {
+		switch {
+		case !p.set:
+			p.value.SetZero()
+			p.given = nil
+		case p.name != "http" && p.name != "spill-dir":
+			return usagef("-%s: a query of -c has no state, and leaves that of its script alone; leave the flag out",
+				p.name)
+		}
+	}
+	a.settings.Job = "query-" + strings.ToLower(rand.Text()[:8])
+	return nil
+}

@@ -1,0 +1,236 @@
+package rowformat
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+	"unsafe"
+
+	"github.com/flyball-stream/flyball/dataflow/format"
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/internal/lines"
+	"github.com/flyball-stream/flyball/dataflow/sql/connector"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr/builtin"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
+)
+
+// A Sample is the size of a sample: the first rows of up to so many files, and about so many in all.
+type Sample struct{ Files, Rows int }
+
+// A LineSampler passes a sample of a table's files to a decoder, one file after the other.
+type LineSampler func(Lines[connector.Row], Sample) error
+
+var typeSample = Sample{Files: 20, Rows: 100_000}
+
+// The limits of a table.
+const (
+	maxColumns = 1600
+	maxName    = 63 // bytes
+)
+
+// A guess has the narrowest types that hold all values of a sample.
+type guess struct {
+	names []string
+	types map[string]row.Type
+}
+
+// add notes a value of a column. The kind of a missing value is Null.
+func (g *guess) add(name string, t row.Type) {
+	old, ok := g.types[name]
+	if !ok {
+		g.names = append(g.names, name)
+	}
+	g.types[name] = widerType(old, t)
+}
+
+func newGuess() *guess { return &guess{types: map[string]row.Type{}} }
+
+// widerType returns a type that holds the values of two types without a loss.
+func widerType(a, b row.Type) row.Type {
+	are := func(x, y row.Kind) bool { return a.Kind == x && b.Kind == y || a.Kind == y && b.Kind == x }
+	switch {
+	case a == b || a.Kind == row.Null || b.Kind == row.Null:
+		return cmp.Or(a, b)
+	case are(row.Float4, row.Float8):
+		return row.Type{Kind: row.Float8}
+	case isNumeric(a.Kind) && isNumeric(b.Kind):
+		return row.Type{Kind: row.Numeric}
+	case are(row.Date, row.Timestamp):
+		return row.Type{Kind: row.Timestamp}
+	case a.Kind == row.JSONB || b.Kind == row.JSONB || a.Kind == row.Array || b.Kind == row.Array:
+		return row.Type{Kind: row.JSONB}
+	}
+	return row.Type{Kind: row.Text}
+}
+
+var asciiWord = regexp.MustCompile(`^\w+$`)
+
+// columns returns the result. A name that is one word is in lower case, so that queries need not quote it.
+func (g *guess) columns() (all []connector.Column, err error) {
+	if len(g.names) == 0 || len(g.names) > maxColumns {
+		return nil, fmt.Errorf("the files have %d columns; declare those that the queries use", len(g.names))
+	}
+	for _, name := range g.names {
+		if len(name) > maxName || !utf8.ValidString(name) || strings.Contains(name, "\x00") {
+			return nil, fmt.Errorf("the name %.70q is not text of at most %d bytes in UTF-8; check the option "+
+				"encoding, or declare the other columns", name, maxName)
+		}
+		c := connector.Column{Name: name, Type: cmp.Or(g.types[name], row.Type{Kind: row.Text})}
+		isTwin := func(other string) bool { return other != name && strings.EqualFold(other, name) }
+		if asciiWord.MatchString(name) && !slices.ContainsFunc(g.names, isTwin) {
+			c.Name = strings.ToLower(name)
+		}
+		all = append(all, c)
+	}
+	return all, nil
+}
+
+// kindOfNumber returns the kind of a number with a decimal point and without groups.
+func kindOfNumber(text string) row.Kind {
+	if _, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return row.Int8
+	}
+	if _, err := row.Parse(text, row.Type{Kind: row.Numeric}, nil); err == nil {
+		return row.Numeric
+	}
+	return row.Text
+}
+
+// isCode reports whether digits begin as those of postal codes and telephone numbers do, and no number does.
+func isCode(text string) bool {
+	return len(text) > 1 && (text[0] == '+' || text[0] == '0' && text[1] >= '0' && text[1] <= '9')
+}
+
+var dateAndTime = regexp.MustCompile(
+	`^(\d{4}-\d\d-\d\d|\d\d?[-/.]\d\d?[-/.]\d{4})([T ]\d\d?:\d\d(:\d\d(\.\d+)?)?( ?(Z|UTC|[-+]\d\d(:?\d\d)?))?)?$`)
+
+// formOfTime returns the kind that the text of a time needs.
+func formOfTime(text string) row.Kind {
+	switch _, clock, ok := strings.Cut(text, ":"); {
+	case !ok:
+		return row.Date
+	case strings.Trim(clock, "0123456789:. ") == "":
+		return row.Timestamp
+	}
+	return row.Timestamptz
+}
+
+// kindOfText returns the kind of a text that is a time with only one meaning, or else Text.
+func (c *column) kindOfText(text string) row.Kind {
+	if dateAndTime.MatchString(text) {
+		if _, err := c.parse(text, row.Type{Kind: formOfTime(text)}); err == nil {
+			return formOfTime(text)
+		}
+	}
+	return row.Text
+}
+
+// checkInferred refuses a text of which a kind would drop a part. A declared type asks for that, but a guess does not.
+func checkInferred(text string, k row.Kind) error {
+	switch {
+	case isNumeric(k) && isCode(strings.TrimSpace(text)), k == row.Date && formOfTime(text) != row.Date,
+		k == row.Timestamp && formOfTime(text) == row.Timestamptz:
+		return fmt.Errorf("%.40q would lose a part as %v", text, k)
+	}
+	return nil
+}
+
+// anyColumn returns a column with the options of a table.
+func anyColumn(t *connector.Table) *column {
+	return &textColumnsOf(&connector.Table{Columns: make([]connector.Column, 1), Options: t.Options, Zone: t.Zone})[0]
+}
+
+// A lineWatcher is a decoder that passes each line to a function.
+type lineWatcher struct {
+	lines.Headless
+	see func(line []byte)
+}
+
+func (w *lineWatcher) Decode(line []byte, _ unsafe.Pointer) (bool, error) {
+	w.see(line)
+	return true, nil
+}
+
+// InferJSON returns the columns of files with an object in each line.
+func InferJSON(t *connector.Table, sample LineSampler) ([]connector.Column, error) {
+	g, c := newGuess(), anyColumn(t)
+	w := &lineWatcher{see: func(line []byte) {
+		d := json.NewDecoder(bytes.NewReader(line))
+		if first, _ := d.Token(); first != json.Delim('{') { // the job reports it
+			return
+		}
+		for d.More() {
+			var value json.RawMessage
+			key, err := d.Token()
+			if err != nil || d.Decode(&value) != nil {
+				return
+			}
+			if name, _ := key.(string); name != "" {
+				g.add(name, row.Type{Kind: c.kindOfJSON(value)})
+			}
+		}
+	}}
+	codec := lines.Codec{Extension: ".jsonl", NewDecoder: func() lines.Decoder { return w }}
+	if err := sample(Lines[row.Row]{codec}, typeSample); err != nil {
+		return nil, err
+	}
+	if g.names == nil {
+		return nil, errors.New("no line is an object with members; write one object in each line")
+	}
+	return g.columns()
+}
+
+func (c *column) kindOfJSON(value []byte) row.Kind {
+	switch value[0] {
+	case 'n':
+		return row.Null
+	case 't', 'f':
+		return row.Bool
+	case '{', '[':
+		return row.JSONB
+	case '"':
+		return c.kindOfText(string(value[1 : len(value)-1]))
+	}
+	return kindOfNumber(string(value))
+}
+
+// InferParquet returns the columns of Parquet files, given a result of parquet.Format.
+func InferParquet(
+	base format.File[connector.Row], sample func(format.File[connector.Row], Sample) error,
+) ([]connector.Column, error) {
+	g, describe := newGuess(), container.Handle(base).Format().Describe
+	one := &connector.Table{
+		Columns: []connector.Column{{Name: "unread", Type: row.Type{Kind: row.Text}, IsUnused: true}},
+	}
+	f := container.Handle(Parquet(one, base, false)).Format()
+	open := f.Open
+	f.Open = func(in *io.SectionReader, at container.Position) (container.Decoder, error) {
+		names, types, err := describe(in)
+		if err != nil {
+			return nil, err
+		}
+		for i, name := range names {
+			element, isArray := strings.CutSuffix(types[i], "[]")
+			t := row.Type{Kind: builtin.Kinds[element]}
+			if isArray {
+				t = t.Array()
+			}
+			if name != "" {
+				g.add(name, t)
+			}
+		}
+		return open(in, at)
+	}
+	if err := sample(format.File[row.Row](container.HandleOf(f)), Sample{typeSample.Files, typeSample.Files}); err != nil {
+		return nil, err
+	}
+	return g.columns()
+}
