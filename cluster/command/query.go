@@ -2,7 +2,9 @@ package command
 
 import (
 	"crypto/rand"
+	"os/signal"
 	"strings"
+	"syscall"
 )
 
 // queryFile is the name of the flag -c's text in messages.
@@ -25,6 +27,9 @@ func (a *app) isolateQuery() error {
 			return usagef("-%s: a query of -c has no state, and leaves that of its script alone; leave the flag out",
 				p.name)
 		}
+	}
+	if a.signals { // a closed pipe must not end the process before its sources have released what services keep
+		signal.Ignore(syscall.SIGPIPE)
 	}
 	a.settings.Job = "query-" + strings.ToLower(rand.Text()[:8])
 	return nil

@@ -20,7 +20,8 @@ const (
 		actors/wire/wiretest/fabric
 		cluster/command cluster/console cluster/link cluster/node cluster/replica cluster/tiers cluster/timeouts
 		dataflow/codec dataflow/codec/column dataflow/failpoint dataflow/heap dataflow/invariants dataflow/peek
-		dataflow/plan dataflow/remedy dataflow/sql/connector dataflow/sql/connector/rowformat dataflow/state
+		dataflow/plan dataflow/remedy dataflow/sql/connector dataflow/sql/connector/rowformat dataflow/sql/outline
+		dataflow/state
 		dataflow/state/statetest
 		governor governor/credit governor/estimate governor/simulate governor/tune governor/workload`
 

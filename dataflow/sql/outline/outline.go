@@ -56,6 +56,8 @@ type Statement struct {
 	References []*Reference
 	// Options are those of Import or CreateTable. The server of the former is the option connector.
 	Options *connector.Options
+	// OptionsErr is a mistake in them, such as a secret. They are left out then.
+	OptionsErr error
 	// OptionsEnd is the offset of the parenthesis behind the options of a CreateTable.
 	OptionsEnd int
 
@@ -160,7 +162,7 @@ func (s *Script) statement(raw *ast.RawStmt, tokens []*ast.ScanToken) *Statement
 
 func (s *Script) describeImport(st *Statement, n *ast.ImportForeignSchemaStmt) {
 	st.Verb, st.From, st.Into = Import, n.RemoteSchema, n.LocalSchema
-	st.Options = bind.OptionsOf(s.source.At(int32(st.Start)), n.Options)
+	st.setOptions(s.source.At(int32(st.Start)), n.Options)
 	st.Options.List = slices.Insert(st.Options.List, 0,
 		connector.Option{Name: "connector", Value: n.ServerName, At: st.Options.At})
 	for _, t := range n.TableList {
@@ -174,7 +176,7 @@ func (s *Script) describeImport(st *Statement, n *ast.ImportForeignSchemaStmt) {
 
 func (s *Script) describeTable(st *Statement, n *ast.CreateStmt, tokens []*ast.ScanToken) {
 	st.Verb, st.Name = CreateTable, relationName(n.Relation)
-	st.Options = bind.OptionsOf(s.source.At(n.Relation.Location), n.Options)
+	st.setOptions(s.source.At(n.Relation.Location), n.Options)
 	for _, t := range tokens {
 		if t.Token == closing {
 			st.OptionsEnd = int(t.Start)
@@ -189,6 +191,12 @@ func (s *Script) describeTable(st *Statement, n *ast.CreateStmt, tokens []*ast.S
 		}
 	}
 	st.Blank, st.HasConstraints = int(tokens[indexOf(tokens, opening)].End), len(n.TableElts) > 0
+}
+
+func (st *Statement) setOptions(at fault.Pos, nodes []*ast.Node) {
+	if err := fault.Try(func() { st.Options = bind.OptionsOf(at, nodes) }); err != nil {
+		st.Options, st.OptionsErr = &connector.Options{At: at}, err
+	}
 }
 
 // Locate gives an error the position of a byte. If it wraps one that has a position, Locate returns that.

@@ -29,27 +29,35 @@ func InferCSV(t *connector.Table, sample LineSampler) ([]connector.Column, error
 	if err != nil {
 		return nil, err
 	}
-
-	var all []plaintext.DynamicColumn
 	for _, name := range names {
 		g.add(name, row.Type{})
-		newSetter := func(n plaintext.Notation) func(unsafe.Pointer, []byte) error {
-			return func(_ unsafe.Pointer, text []byte) error {
-				if g.types[name].Kind != row.Text {
-					g.add(name, row.Type{Kind: c.kindOfCell(strings.TrimSpace(view(text)), n)})
-				}
-				return nil
-			}
-		}
-		all = append(all, plaintext.DynamicColumn{Name: name, NewSetter: newSetter, SetNull: func() error { return nil }})
 	}
-	codec := lines.Codec{Extension: ".csv", NewCSV: func() *plaintext.CSVDecoder {
-		return plaintext.NewDynamicDecoder(reflect.TypeFor[row.Row](), all, func(unsafe.Pointer) {}, options)
-	}}
+	codec := lines.Codec{Extension: ".csv", NewCSV: func() *plaintext.CSVDecoder { return g.csvDecoder(c, options) }}
 	if err := sample(Lines[row.Row]{codec}, typeSample); err != nil {
 		return nil, err
 	}
 	return g.columns()
+}
+
+// csvDecoder returns a decoder that adds the values of each row. Setters also see lines that are no rows.
+func (g *guess) csvDecoder(c *column, options plaintext.CSV) *plaintext.CSVDecoder {
+	kinds, all := make([]row.Kind, len(g.names)), make([]plaintext.DynamicColumn, len(g.names))
+	for i, name := range g.names {
+		all[i].Name, all[i].SetNull = name, func() error { kinds[i] = row.Null; return nil }
+		all[i].NewSetter = func(n plaintext.Notation) func(unsafe.Pointer, []byte) error {
+			return func(_ unsafe.Pointer, text []byte) error {
+				if g.types[name].Kind != row.Text {
+					kinds[i] = c.kindOfCell(strings.TrimSpace(view(text)), n)
+				}
+				return nil
+			}
+		}
+	}
+	return plaintext.NewDynamicDecoder(reflect.TypeFor[row.Row](), all, func(unsafe.Pointer) {
+		for i, name := range g.names {
+			g.add(name, row.Type{Kind: kinds[i]})
+		}
+	}, options)
 }
 
 // number matches numbers with either decimal mark. It leaves out texts such as 12E3, 10.100.100.100 and 555 123.
@@ -59,7 +67,9 @@ var number = regexp.MustCompile(`^[-\x{2212}]?(\d+([eE][-+]\d+)?|\d*[.,]\d+([eE]
 
 // kindOfCell returns the narrowest kind that loses nothing of a value.
 func (c *column) kindOfCell(text string, n plaintext.Notation) row.Kind {
-	switch {
+	switch _, isInteger := plaintext.ParseSmallInt([]byte(text)); {
+	case isInteger && !isCode(text):
+		return row.Int8
 	case text == "":
 		return row.Null
 	case strings.EqualFold(text, "true") || strings.EqualFold(text, "false"):

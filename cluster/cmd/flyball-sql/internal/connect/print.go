@@ -3,8 +3,10 @@ package connect
 import (
 	"bufio"
 	"context"
+	"errors"
 	"io"
 	"sync"
+	"syscall"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -57,5 +59,9 @@ func (p *printer) Send(ctx context.Context, _ uint64, batches []outbox.Batch) er
 			_, _ = w.Write(line) // Flush returns the error
 		}
 	}
-	return w.Flush()
+	err := w.Flush()
+	if errors.Is(err, syscall.EPIPE) {
+		return operator.Permanent(err)
+	}
+	return err
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/flyball-stream/flyball/dataflow/sql/connector"
 	"github.com/flyball-stream/flyball/dataflow/sql/outline"
 )
 
@@ -14,10 +13,9 @@ type database struct {
 	all     *declarations
 	reached Closure
 
-	// The script's statements about this database: its imports, and its tables without columns by their OIDs.
-	imports  []*outline.Statement
-	blanks   map[uint32]*outline.Statement
-	defaults []connector.Option // of the first of these tables
+	// The script's statements about this database: its imports, and its tables without columns.
+	imports []*outline.Statement
+	blanks  []*blank
 
 	relations map[uint32]*relation
 	types     map[uint32]outline.Name
@@ -27,7 +25,7 @@ type database struct {
 
 func newDatabase(c *catalog, all *declarations) *database {
 	return &database{
-		catalog: c, all: all, blanks: map[uint32]*outline.Statement{}, relations: map[uint32]*relation{},
+		catalog: c, all: all, relations: map[uint32]*relation{},
 		types: map[uint32]outline.Name{}, functions: map[uint32]bool{}, overloads: map[outline.Name]outline.Name{},
 	}
 }

@@ -28,12 +28,6 @@ type source struct {
 	db *database
 }
 
-// A blank is a table of PostgreSQL that is declared without columns.
-type blank struct {
-	db  *database
-	oid uint32
-}
-
 // IsNeeded reports whether [Expand] has anything to do for a script. It does no I/O.
 func IsNeeded(file, text string) bool {
 	s, err := outline.Parse(file, text)
@@ -83,6 +77,8 @@ func (e *expansion) add(ctx context.Context, st *outline.Statement) (err error) 
 	}
 	e.own[key], e.all.taken[key] = cmp.Or(e.own[key], st), true
 	switch {
+	case st.OptionsErr != nil:
+		err = st.OptionsErr
 	case st.Verb == outline.Import:
 		err = e.addImport(ctx, st)
 	case st.Blank != 0 && strings.EqualFold(st.Options.Text("connector"), "postgres"):
@@ -120,18 +116,6 @@ func (e *expansion) open(ctx context.Context, st *outline.Statement) (*database,
 	return e.databases[address], nil
 }
 
-// removal returns the edit that removes a span, with a semicolon directly behind it, and keeps the positions of the
-// rest.
-func removal(s *outline.Script, span outline.Span) edit {
-	if strings.HasPrefix(s.Text[span.End:], ";") {
-		span.End++
-	}
-	if strings.HasPrefix(s.Text[span.End:]+"\n", "\n") {
-		return edit{span, strings.Repeat("\n", strings.Count(s.Text[span.Start:span.End], "\n"))}
-	}
-	return edit{span, s.Resume(span.End)}
-}
-
 func (e *expansion) addImport(ctx context.Context, st *outline.Statement) error {
 	switch o := st.Options; {
 	case o.Text("connector") != "postgres":
@@ -156,47 +140,14 @@ func (e *expansion) addImport(ctx context.Context, st *outline.Statement) error 
 	return err
 }
 
-func (e *expansion) addBlank(ctx context.Context, st *outline.Statement) (*blank, error) {
-	if st.Options.Required("url", "postgres://USER@HOST/DATABASE") == "" {
-		return nil, st.Options.Err()
-	}
-	if st.HasConstraints {
-		return nil, fmt.Errorf("%s gets its key from the database; write (), or declare the columns, too", st.Name)
-	}
-	d, err := e.open(ctx, st)
-	if err != nil {
-		return nil, err
-	}
-	name := cmp.Or(st.Options.Text("table"), st.Name.String())
-	oid, err := d.oidOf(ctx, name)
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("table %s: %w", name, err)
-	case oid == 0:
-		return nil, fmt.Errorf("the database has no table %s; name another with the option table", name)
-	case d.blanks[oid] != nil:
-		return nil, fmt.Errorf("%s is the same table as %s; use that", st.Name, d.blanks[oid].Name)
-	}
-	d.blanks[oid] = st
-	if d.defaults == nil {
-		d.defaults = st.Options.List
-	}
-	return &blank{d, oid}, nil
-}
-
 // resolve imports the object that a reference in a statement means, unless the script has declared it before. The body
 // of a function also sees later declarations, because it is bound at its calls.
 func (e *expansion) resolve(ctx context.Context, in *outline.Statement, r *outline.Reference) error {
 	if own := e.own[r.Name.Key()]; own != nil && (own.Start < in.Start || in.Verb == outline.CreateFunction) {
-		b := e.blanks[own]
-		if b == nil {
-			return nil
+		if b := e.blanks[own]; b != nil {
+			return b.refer(ctx, r)
 		}
-		t, err := b.db.relation(ctx, b.oid)
-		if err != nil {
-			return err
-		}
-		return b.db.refer(ctx, t, r)
+		return nil
 	}
 	for _, s := range e.imports {
 		name, err := s.db.resolve(ctx, r, search{path: s.pathOf(r.Name)})

@@ -22,7 +22,10 @@ func (e *expansion) inferColumns(ctx context.Context, st *outline.Statement) err
 	if st.HasConstraints {
 		text += ","
 	}
-	e.edits = append(e.edits, insertion(st.Blank, text+e.Resume(st.Blank)))
+	if strings.Contains(text, "\n") {
+		text += e.Resume(st.Blank)
+	}
+	e.edits = append(e.edits, insertion(st.Blank, text))
 	if _, ok := st.Options.Lookup("inferred"); !ok {
 		e.edits = append(e.edits, insertion(st.OptionsEnd, ", inferred = true"))
 	}

@@ -67,8 +67,12 @@ func (d *database) function(ctx context.Context, f functionEntry) (outline.Name,
 	return name, d.declareFunction(ctx, f, name)
 }
 
-// functionHead matches a printed function up to its parameters.
-var functionHead = regexp.MustCompile(`^(?:"[^"]*"|[^"(])*`)
+var (
+	// functionHead matches a printed function up to its parameters.
+	functionHead = regexp.MustCompile(`^(?:"[^"]*"|[^"(])*`)
+	// pathSetting matches the line of its search path.
+	pathSetting = regexp.MustCompile(`(?m)^ SET search_path TO (?:'[^']*'|[^'\n])*`)
+)
 
 func (d *database) declareFunction(ctx context.Context, f functionEntry, name outline.Name) error {
 	definition, err := d.print(ctx, "pg_get_functiondef($1::pg_catalog.oid)", f.OID)
@@ -76,32 +80,32 @@ func (d *database) declareFunction(ctx context.Context, f functionEntry, name ou
 		return err
 	}
 	text := functionHead.ReplaceAllLiteralString(strings.TrimSpace(definition), "CREATE FUNCTION "+name.String())
-	s, err := outline.Parse("function "+f.label(), text)
-	if err != nil {
-		return err
-	}
-
-	// The names in a string are looked up at each call.
-	bodyPath, bodyStart := d.path, strings.Index(text, "\nAS $")
-	if f.Path != nil {
+	bodyPath := d.path
+	if f.Path != nil { // the names get their schemas here
+		text = strings.Replace(text, pathSetting.FindString(text), "", 1)
 		if bodyPath, err = d.schemasOf(ctx, *f.Path); err != nil {
 			return err
 		}
 	}
+	s, err := parseDefinition("function "+f.label(), text)
+	if err != nil {
+		return err
+	}
+
 	var edits []edit
-	readsRows := false
+	bodyStart := strings.Index(s.Text, "\nAS $")
 	for _, r := range s.Statements[0].References {
 		path := printPath
-		if !f.IsParsed && r.Offset() > bodyStart {
+		if !f.IsParsed && r.Offset() > bodyStart { // the server looks the names in a string up at each call
 			path = bodyPath
 		}
 		used, err := d.resolve(ctx, r, search{path: path}.of(r.Name))
 		if err != nil {
 			return s.Locate(r.Offset(), err)
 		}
-		edits, readsRows = append(edits, redirect(r, used)...), readsRows || d.all.readsRows[used]
+		edits = append(edits, redirect(r, used)...)
 	}
-	d.all.add(name, s.File, edited(text, edits), readsRows)
+	d.all.functions = append(d.all.functions, edited(s.Text, edits))
 	d.reached.Functions = append(d.reached.Functions, Function{f.Object, definition})
 	return nil
 }

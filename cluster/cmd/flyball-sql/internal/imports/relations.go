@@ -29,41 +29,45 @@ func (d *database) relation(ctx context.Context, oid uint32) (*relation, error) 
 	if r := d.relations[oid]; r != nil {
 		return r, nil
 	}
+	for _, b := range d.blanks {
+		if b.entry.OID == oid && b.entry.Name == b.Name.Name {
+			return b.relation(ctx)
+		}
+	}
 	entry, err := one[relationEntry](ctx, d.catalog, describeRelation, oid)
 	if err != nil {
 		return nil, err
 	}
-	r := &relation{relationEntry: entry, used: map[string]string{}}
+	r := &relation{relationEntry: entry}
+	r.local, r.options = d.nameAndOptions(r.Object)
+	d.relations[oid] = r
+	return r, d.declare(ctx, r)
+}
+
+// declare adds the declaration of a relation that has its name and options.
+func (d *database) declare(ctx context.Context, r *relation) (err error) {
+	const unpublished = "the server does not publish it, so copy it to a table"
 	switch {
 	case r.Schema == "pg_catalog" || r.Schema == "information_schema":
-		return nil, refuse("the system catalog "+r.label(), "the server does not publish it, so copy it to a table")
-	case !r.isView() && r.Kind != 'r' && r.Kind != 'p':
-		return nil, refuse("the foreign table or sequence "+r.label(),
-			"the server does not publish it, so copy it to a table")
+		return refuse("the system catalog "+r.label(), unpublished)
+	case r.isView():
+		return d.declareView(ctx, r)
+	case r.Kind != 'r' && r.Kind != 'p':
+		return refuse("the foreign table or sequence "+r.label(), unpublished)
 	}
-	d.relations[oid] = r
-	r.local, r.options = d.nameAndOptions(r.Object)
-	d.all.readsRows[r.local] = true
-	if r.isView() {
-		return r, d.declareView(ctx, r)
-	}
-
-	if r.columns, err = list[columnEntry](ctx, d.catalog, describeColumns, oid); err != nil {
-		return nil, err
+	if r.columns, err = list[columnEntry](ctx, d.catalog, describeColumns, r.OID); err != nil {
+		return err
 	}
 	if len(r.columns) == 0 {
-		return nil, refuse("table "+r.label()+", which has no columns,", "add one")
+		return refuse("table "+r.label()+", which has no columns,", "add one")
 	}
-	d.all.tables = append(d.all.tables, r)
-	return r, nil
+	r.used, d.all.tables = map[string]string{}, append(d.all.tables, r)
+	return nil
 }
 
 // nameAndOptions returns the name of a relation in the script, and the options of the statement that imports it. One
 // that is only reached through others gets the options of the first import.
 func (d *database) nameAndOptions(o Object) (outline.Name, []connector.Option) {
-	if s := d.blanks[o.OID]; s != nil {
-		return withSchema(s.Name), s.Options.List
-	}
 	name := o.name(outline.Relation)
 	for _, s := range d.imports {
 		if (s.From == o.Schema || s.From == allSchemas) && lists(s, o.Name) {
@@ -73,10 +77,13 @@ func (d *database) nameAndOptions(o Object) (outline.Name, []connector.Option) {
 			return d.all.claim(name), s.Options.List
 		}
 	}
-	if len(d.imports) == 0 {
-		return d.all.claim(name), d.defaults
+	switch name = d.all.claim(name); {
+	case len(d.imports) > 0:
+		return name, d.imports[0].Options.List
+	case len(d.blanks) > 0:
+		return name, d.blanks[0].Options.List
 	}
-	return d.all.claim(name), d.imports[0].Options.List
+	return name, nil
 }
 
 // allSchemas stands for all schemas in IMPORT FOREIGN SCHEMA.
@@ -128,7 +135,7 @@ func (d *database) declareView(ctx context.Context, r *relation) error {
 			return s.Locate(0, refuse("the user-defined operator or cast with "+x.Description, "call its function"))
 		}
 	}
-	d.all.add(r.local, s.File, edited(s.Text, edits), true)
+	d.all.views = append(d.all.views, edited(s.Text, edits))
 	d.reached.Views = append(d.reached.Views, View{r.Object, r.Kind == 'm', definition})
 	return nil
 }
@@ -141,7 +148,7 @@ func (d *database) parseView(ctx context.Context, r *relation) (s *outline.Scrip
 			return nil, "", err
 		}
 		query = strings.TrimSuffix(strings.TrimSpace(query), ";")
-		if s, err = outline.Parse("view "+r.label(), "CREATE VIEW "+r.local.String()+" AS "+query); err == nil {
+		if s, err = parseDefinition("view "+r.label(), "CREATE VIEW "+r.local.String()+" AS "+query); err == nil {
 			return s, query, nil
 		}
 	}

@@ -12,19 +12,16 @@ import (
 
 // declarations collects the imported objects of a script, from all its databases.
 type declarations struct {
-	taken     map[outline.Name]bool // the keys of the names that the script or an import has
-	readsRows map[outline.Name]bool // the relations, and the objects that depend on one
+	taken map[outline.Name]bool // the keys of the names that the script or an import has
 
-	// The declarations in their order. Each comes behind those that it uses.
-	types    []string
-	formulas []string // functions that read no rows, which generated columns may call
-	tables   []*relation
-	queries  []string // views and the other functions
+	// The declarations in their order. A type or view comes behind those that it uses. The body of a function may use
+	// later declarations, because it is bound at its calls.
+	types, functions []string
+	tables           []*relation
+	views            []string
 }
 
-func newDeclarations() *declarations {
-	return &declarations{taken: map[outline.Name]bool{}, readsRows: map[outline.Name]bool{}}
-}
+func newDeclarations() *declarations { return &declarations{taken: map[outline.Name]bool{}} }
 
 // claim takes a name. If it is not free, it takes the name in a schema such as public_2.
 func (d *declarations) claim(name outline.Name) outline.Name {
@@ -35,14 +32,9 @@ func (d *declarations) claim(name outline.Name) outline.Name {
 	return name
 }
 
-// add adds the statement that declares a view or function. Messages call it source.
-func (d *declarations) add(name outline.Name, source, statement string, readsRows bool) {
-	text := outline.Begin(source) + statement + ";"
-	if readsRows {
-		d.queries, d.readsRows[name] = append(d.queries, text), true
-	} else {
-		d.formulas = append(d.formulas, text)
-	}
+// parseDefinition parses the statement that declares a view or function. Messages call it source.
+func parseDefinition(source, statement string) (*outline.Script, error) {
+	return outline.Parse(source, outline.Begin(source)+statement+";")
 }
 
 func (d *declarations) text() string {
@@ -50,11 +42,11 @@ func (d *declarations) text() string {
 	if len(d.types) > 0 {
 		b.WriteString(outline.Begin("imported types") + strings.Join(d.types, "\n"))
 	}
-	b.WriteString(strings.Join(d.formulas, ""))
+	b.WriteString(strings.Join(d.functions, ""))
 	for _, t := range d.tables {
 		b.WriteString(t.declaration())
 	}
-	return b.String() + strings.Join(d.queries, "")
+	return b.String() + strings.Join(d.views, "")
 }
 
 // settings returns the settings of a script with imports, except those that it has itself.
@@ -137,4 +129,16 @@ func behindSettings(s *outline.Script) int {
 		}
 	}
 	return len(s.Text)
+}
+
+// removal returns the edit that removes a span, with a semicolon directly behind it, and keeps the positions of the
+// rest.
+func removal(s *outline.Script, span outline.Span) edit {
+	if strings.HasPrefix(s.Text[span.End:], ";") {
+		span.End++
+	}
+	if strings.HasPrefix(s.Text[span.End:]+"\n", "\n") {
+		return edit{span, strings.Repeat("\n", strings.Count(s.Text[span.Start:span.End], "\n"))}
+	}
+	return edit{span, s.Resume(span.End)}
 }

@@ -25,7 +25,6 @@ func (d *database) namedType(ctx context.Context, oid uint32) (outline.Name, err
 	}
 	name := r.local
 	name.Class = outline.Type
-	d.all.readsRows[name] = true
 	return name, d.use(ctx, r, r.columnNames())
 }
 
