@@ -115,7 +115,7 @@ func (a *app) run(ctx context.Context, cmd *cli.Command) error {
 func (a *app) runToEnd(r *runner.Runner, guard access.Guard, picture *pictureFile) error {
 	interrupts, unsubscribe := a.subscribeInterrupts()
 	defer unsubscribe()
-	if isVerbose := a.settings.Verbose || a.settings.LogLevel == "debug"; isVerbose || !a.isDriven {
+	if isVerbose := a.settings.Verbose || a.settings.LogLevel == "debug"; isVerbose || !a.isDriven && a.scriptFlags.Query == "" {
 		r.Describe(isVerbose)
 	}
 	closeServer, err := a.listen(r, guard)

@@ -54,7 +54,7 @@ type Statement struct {
 	Name Name
 	// References has the names that it uses, in the order of the text.
 	References []*Reference
-	// Options are those of Import or CreateTable. The server of the former is the option connector.
+	// Options are those of Import, CreateTable or CreateAs. The server of the first is the option connector.
 	Options *connector.Options
 	// OptionsErr is a mistake in them, such as a secret. They are left out then.
 	OptionsErr error
@@ -130,13 +130,7 @@ func (s *Script) statement(raw *ast.RawStmt, tokens []*ast.ScanToken) *Statement
 	case *ast.Node_CreateStmt:
 		s.describeTable(st, n.CreateStmt, tokens)
 	case *ast.Node_CreateTableAsStmt:
-		into, query := n.CreateTableAsStmt.Into, tokens[indexOf(tokens, ast.Token_AS)+1:]
-		if last := len(query) - 1; into.SkipData {
-			query = query[:last-2]
-		} else if query[last].Token == ast.Token_DATA_P && query[last-1].Token == ast.Token_WITH {
-			query = query[:last-1]
-		}
-		st.Verb, st.Name, st.Columns, st.Query = CreateAs, relationName(into.Rel), words(into.ColNames), spanOf(query)
+		s.describeCreateAs(st, n.CreateTableAsStmt.Into, tokens)
 	case *ast.Node_ViewStmt:
 		st.Verb, st.Name = CreateView, relationName(n.ViewStmt.View)
 	case *ast.Node_CreateFunctionStmt:
@@ -191,6 +185,17 @@ func (s *Script) describeTable(st *Statement, n *ast.CreateStmt, tokens []*ast.S
 		}
 	}
 	st.Blank, st.HasConstraints = int(tokens[indexOf(tokens, opening)].End), len(n.TableElts) > 0
+}
+
+func (s *Script) describeCreateAs(st *Statement, into *ast.IntoClause, tokens []*ast.ScanToken) {
+	query := tokens[indexOf(tokens, ast.Token_AS)+1:]
+	if last := len(query) - 1; into.SkipData {
+		query = query[:last-2]
+	} else if query[last].Token == ast.Token_DATA_P && query[last-1].Token == ast.Token_WITH {
+		query = query[:last-1]
+	}
+	st.Verb, st.Name, st.Columns, st.Query = CreateAs, relationName(into.Rel), words(into.ColNames), spanOf(query)
+	st.setOptions(s.source.At(into.Rel.Location), into.Options)
 }
 
 func (st *Statement) setOptions(at fault.Pos, nodes []*ast.Node) {

@@ -119,13 +119,16 @@ func (c *Catalog) Script(s *fault.Script) []*rel.Sink {
 			c.insert(n.InsertStmt)
 		case *ast.Node_SelectStmt:
 			c.print(n.SelectStmt)
+		case *ast.Node_ImportForeignSchemaStmt:
+			fault.Refuse(c.start, "IMPORT in a Go flow", "use the declarations that flyball-sql plan -expand prints")
 		default:
 			words := append(strings.Fields(strings.ToUpper(s.Text[raw.StmtLocation:])), "")
 			if words[0] == "CREATE" {
 				words[0] += " " + words[1]
 			}
 			fault.Refuse(c.start, strings.TrimSuffix(words[0], ";"),
-				"a script has SET, CREATE TABLE, CREATE [MATERIALIZED] VIEW, CREATE FUNCTION, INSERT and SELECT")
+				"a script has SET, CREATE TABLE, CREATE [MATERIALIZED] VIEW, CREATE FUNCTION, CREATE TYPE, "+
+					"CREATE DOMAIN, IMPORT FOREIGN SCHEMA, INSERT and SELECT")
 		}
 	}
 	if !c.IsWhole { // later queries may depend on them

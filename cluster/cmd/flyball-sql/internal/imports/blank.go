@@ -1,7 +1,6 @@
 package imports
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -28,7 +27,7 @@ func (e *expansion) addBlank(ctx context.Context, st *outline.Statement) (*blank
 	if err != nil {
 		return nil, err
 	}
-	name := cmp.Or(st.Options.Text("table"), st.Name.String())
+	name := remoteName(st)
 	oid, err := d.oidOf(ctx, name)
 	if err != nil {
 		return nil, fmt.Errorf("table %s: %w", name, err)

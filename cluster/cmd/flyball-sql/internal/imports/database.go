@@ -17,6 +17,7 @@ type database struct {
 	imports []*outline.Statement
 	blanks  []*blank
 
+	tables    []*relation // including those of blanks
 	relations map[uint32]*relation
 	types     map[uint32]outline.Name
 	functions map[uint32]bool

@@ -66,7 +66,44 @@ func Expand(ctx context.Context, file, text string) (string, error) {
 			}
 		}
 	}
+	for _, st := range s.Statements {
+		if err := e.checkTarget(ctx, st); err != nil {
+			return "", s.Locate(st.Start, err)
+		}
+	}
 	return e.text()
+}
+
+// checkTarget refuses a statement that writes an imported source. The binder cannot see that, because the target hides
+// the source's name.
+func (e *expansion) checkTarget(ctx context.Context, st *outline.Statement) error {
+	target := st
+	if i := slices.IndexFunc(st.References, func(r *outline.Reference) bool { return r.IsWritten }); i >= 0 {
+		target = e.own[st.References[i].Name.Key()]
+	} else if st.Verb != outline.CreateAs {
+		return nil
+	}
+	if target == nil || target.Options == nil || e.databases[addressOf(target)] == nil {
+		return nil
+	}
+	d := e.databases[addressOf(target)]
+	oid, err := d.oidOf(ctx, remoteName(target))
+	for _, r := range d.tables {
+		if r.OID == oid && !r.isWritten {
+			return fmt.Errorf("the script reads the table %s, so it cannot write it; give the result another name, "+
+				"or the option table", r.label())
+		}
+	}
+	return err
+}
+
+func addressOf(st *outline.Statement) postgres.Database {
+	return postgres.Database{URL: st.Options.Text("url"), Password: st.Options.Secret("password")}
+}
+
+// remoteName returns the name that a table of the script has in its database.
+func remoteName(st *outline.Statement) string {
+	return cmp.Or(st.Options.Text("table"), st.Name.String())
 }
 
 // add notes what a statement declares or imports.
@@ -99,7 +136,7 @@ func (e *expansion) close(ctx context.Context) {
 // open returns the database of a statement, and removes the statement from the script.
 func (e *expansion) open(ctx context.Context, st *outline.Statement) (*database, error) {
 	e.edits = append(e.edits, removal(e.Script, st.Span))
-	address := postgres.Database{URL: st.Options.Text("url"), Password: st.Options.Secret("password")}
+	address := addressOf(st)
 	if d := e.databases[address]; d != nil {
 		return d, nil
 	}

@@ -20,6 +20,7 @@ CREATE DOMAIN s.list AS s.date[];
 CREATE TABLE kinds (a pair[], b bit varying(3), c timetz(2), d interval year, e "char", f s.list, g int4range, h t,
 	i char(2)[], j time(3), k oid, l int2vector);
 CREATE VIEW v AS SELECT a FROM t;
+CREATE VIEW sizes AS SELECT abs(a) FROM t;
 CREATE VIEW whole AS SELECT to_jsonb(t) FROM t;
 CREATE VIEW bad AS SELECT a, random() FROM t;
 CREATE VIEW above AS TABLE bad;
@@ -68,6 +69,7 @@ func TestExpand(t *testing.T) {
 		{"IMPORT public EXCEPT (t) TO_public DB; SELECT 1 FROM v, t", "error: the database has public.t"},
 		{"IMPORT nothing TO_public DB; SELECT 1", "error: use one of: public, s"},
 		{"ALL; CREATE VIEW t AS SELECT public.t.b FROM t; TABLE v", "SELECT public_2.t.b FROM public_2.t;"},
+		{"ALL; CREATE FUNCTION abs(n int) RETURNS int RETURN 1; TABLE sizes", "pg_catalog.abs(a)"},
 		{"ALL; WITH bad AS (SELECT 1) TABLE bad", "SET planner = 2"},
 		{"ALL; SET timezone = 'CET'; SELECT 1", "settings\"\nSET planner"},
 		{"CREATE TABLE u () WITH (PG, table = 'S.T'); SELECT c FROM u", "public.u (c text)"},
@@ -77,6 +79,8 @@ func TestExpand(t *testing.T) {
 		{"CREATE TABLE u () WITH (PG); TABLE u", "error: has no table u"},
 
 		// Mistakes
+		{"ALL; CREATE TABLE t WITH (PG) AS TABLE v", "error: reads the table t, so it cannot write it"},
+		{"ALL; CREATE TABLE u (a int) WITH (PG, table = 't'); INSERT INTO u TABLE v", "error: cannot write it"},
 		{"ALL;\nTABLE v; SELECT nothing FROM v", "error: job.sql:3:17: there is no column"},
 		{"ALL; TABLE above", "error: view bad:2:5:"},
 		{"ALL; TABLE system", "error: view system:2:9: the system catalog"},

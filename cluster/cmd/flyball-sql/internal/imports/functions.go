@@ -22,6 +22,9 @@ func (f functionEntry) isBuiltin() bool {
 
 // call imports the functions that a call may mean. The binder chooses among them by the types of the arguments.
 func (d *database) call(ctx context.Context, r *outline.Reference, s search) (name outline.Name, err error) {
+	if s.calls != nil && r.Name.Schema == "" && d.all.taken[r.Name] { // unless the view means a declared function
+		name = outline.Name{Class: outline.Function, Schema: "pg_catalog", Name: r.Name.Name}
+	}
 	if s.calls != nil && len(s.calls) == 0 {
 		return name, nil
 	}

@@ -61,7 +61,8 @@ func (d *database) declare(ctx context.Context, r *relation) (err error) {
 	if len(r.columns) == 0 {
 		return refuse("table "+r.label()+", which has no columns,", "add one")
 	}
-	r.used, d.all.tables = map[string]string{}, append(d.all.tables, r)
+	r.used = map[string]string{}
+	d.tables, d.all.tables = append(d.tables, r), append(d.all.tables, r)
 	return nil
 }
 
