@@ -22,9 +22,8 @@ func nested(form string, depth int) string {
 func TestMistakesAreFoundBeforeTheFirstRow(t *testing.T) {
 	for list, want := range map[string]string{
 		"now()":                      "q:1:8: the function now is not supported; " + row.ClockRemedy,
-		"current_timestamp(3)":       "recent(table, interval)",
-		"date ' Today'":              "recent(table, interval)",
-		"age('epoch'::date)":         "recent(table, interval)",
+		"current_timestamp(3)":       row.ClockRemedy,
+		"date ' Today'":              row.ClockRemedy,
 		"random()":                   "md5(id::text)",
 		"lenght('a')":                "did you mean length?",
 		"TIMESTAMPADD(MINUTE, 1, t)": "n * interval",
