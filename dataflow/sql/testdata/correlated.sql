@@ -37,6 +37,8 @@ SELECT id, (WITH c AS (SELECT a FROM t2 WHERE b < t1.b)
 
 SELECT id, x.* FROM t1, LATERAL (SELECT a, s, count(*) FROM t2 WHERE a = t1.a::int2 GROUP BY GROUPING SETS (a, s)) x
 
+SELECT id, y.* FROM t1 LEFT JOIN LATERAL (SELECT array_agg(x) FROM unnest(ARRAY[b, 9, a]) x) y ON a > 1
+
 -- Aggregates of the outer query.
 SELECT s, (SELECT b FROM t2 WHERE id = max(t1.a)), ARRAY(SELECT DISTINCT unnest(array_agg(a)) ORDER BY 1)
 FROM t1 GROUP BY s

@@ -30,7 +30,7 @@ SELECT id, p, q, total FROM t1, pg_temp.pair(a), pg_temp.total(b)
 CREATE FUNCTION pg_temp.steps(x int, y bigint) RETURNS numeric LANGUAGE plpgsql AS $$
 DECLARE
   part numeric(4, 1) := y / 3.0; -- is rounded
-  "Found" int;
+  "Found" int := 0;
 BEGIN
   IF x = 0 THEN
     RETURN -1;
@@ -41,6 +41,7 @@ BEGIN
     y = "Found";
   END IF;
   CASE WHEN EXISTS (SELECT FROM s1 WHERE a = y) THEN RETURN $2; ELSE NULL; END CASE;
+  IF "Found" <> 0 THEN RETURN 100 / "Found"; END IF;
   RETURN part;
 END $$
 

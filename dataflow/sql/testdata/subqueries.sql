@@ -4,6 +4,9 @@ SELECT id, ARRAY(SELECT b + t1.b FROM t2 WHERE a < t1.a ORDER BY b DESC LIMIT 3)
 
 SELECT ARRAY(SELECT unnest(ARRAY[b, 7, a])) x, ARRAY(VALUES (3), (1), (2)) y FROM t1
 
+SELECT (SELECT x FROM unnest(ARRAY[b, 9, a]) x WHERE x > 1 LIMIT 1), (SELECT a WHERE a > 1 UNION ALL SELECT 0 LIMIT 1) y
+FROM t1
+
 SELECT t1.id, t2.b FROM t1 LEFT JOIN t2 ON t1.a <> 0 AND t2.id = (SELECT max(id) FROM t2 WHERE a = t1.a)
 
 SELECT t1.id, t2.b FROM t1 FULL JOIN t2 ON t1.a = t2.a + (SELECT 1) AND t2.b IN (SELECT a FROM s1)

@@ -141,18 +141,26 @@ func (b *block) run(all []statement, guard []*expr.Expr, result row.Type) *expr.
 			}
 			b.variables[column.Column] = value(column.Type)
 		case branch:
-			test, before := b.x.Call(expr.OpNotDistinct, b.start, value(boolType), rel.True), maps.Clone(b.variables)
-			side := func(first []statement, cond *expr.Expr) *expr.Expr {
-				b.variables = maps.Clone(before)
-				return b.run(slices.Concat(first, all[i+1:]), append(slices.Clip(guard), cond), result)
-			}
-			then, otherwise := side(s.then, test), side(s.otherwise, b.x.Call(expr.OpNot, b.start, test))
-			return b.x.Call(expr.OpCase, b.start, test, then, otherwise)
+			return b.runBranch(s, value(boolType), all[i+1:], guard, result)
 		case noCase:
 			return failing("no branch of CASE applies; add ELSE", result, b.start)
 		}
 	}
 	return failing("the function has ended without RETURN; add one", result, b.start)
+}
+
+// runBranch is run for a branch with the value of its test, and the statements behind it.
+func (b *block) runBranch(s statement, test *expr.Expr, rest []statement, guard []*expr.Expr, t row.Type) *expr.Expr {
+	test, before := b.x.Call(expr.OpNotDistinct, b.start, test, rel.True), b.variables
+	side := func(first []statement, cond *expr.Expr) *expr.Expr {
+		if cond.Op == expr.OpConst && !cond.Value.IsTrue() { // its constants may fail
+			return null(t)
+		}
+		b.variables = maps.Clone(before)
+		return b.run(slices.Concat(first, rest), append(slices.Clip(guard), cond), t)
+	}
+	then, otherwise := side(s.then, test), side(s.otherwise, b.x.Call(expr.OpNot, b.start, test))
+	return b.x.Call(expr.OpCase, b.start, test, then, otherwise)
 }
 
 // failing returns an expression that fails if it is computed.

@@ -15,6 +15,10 @@ import (
 // partitions. If the own order is no prefix, there are none: PostgreSQL sorts again, and keeps no order of ties.
 func (b *block) inherited(what string, at fault.Pos, partition []*expr.Expr, own []rel.Sort) []rel.Sort {
 	o := b.ordering
+	mayBeLocal := b.aggregates != nil && isLocal(b.node) // such an aggregate keeps the order by itself
+	if !o.Exists() && len(own) == 0 && !mayBeLocal && b.knowsAllOrders() {
+		return b.ordinals(b.node)
+	}
 	var none rel.Dependencies
 	rest, own := none.Reduce(partition, o.Sorts), none.Reduce(partition, own)
 	if !o.Exists() || len(own) > len(rest) || !slices.EqualFunc(own, rest[:len(own)], rel.Sort.Equal) {
@@ -27,7 +31,7 @@ func (b *block) inherited(what string, at fault.Pos, partition []*expr.Expr, own
 	}
 
 	_, outer := rel.Split(rel.Sorted(rest), b.node.Columns().Cover)
-	if outer != nil && b.Planner == 1 && (!isLocal(b.node) || b.aggregates == nil) {
+	if outer != nil && !mayBeLocal && !b.knowsAllOrders() {
 		o = o.Lost("a subquery that sorts by a column of an outer query")
 	}
 	if !b.canFollow(o, what, at) {
@@ -52,20 +56,22 @@ func (c *Catalog) canFollow(o rel.Ordering, what string, at fault.Pos) bool {
 	return o.LostIn == ""
 }
 
-// orderOf returns the order of a query's rows for an operator that has none of its own. The rows of a set-returning
-// function come in its order.
+// orderOf returns the order of a query's rows for an operator that has none of its own.
 func (c *Catalog) orderOf(q rel.Query, what string, at fault.Pos) []rel.Sort {
 	c.markUsed(q.Ordering)
 	if !c.canFollow(q.Ordering, what, at) {
 		return nil
 	}
-	return slices.Concat(q.Ordering.Sorts, ordinals(q.Node))
+	return slices.Concat(q.Ordering.Sorts, c.ordinals(q.Node))
 }
 
-// ordinals returns the order of the rows that set-returning functions make from one row, or nil.
-func ordinals(n *rel.Node) (order []rel.Sort) {
+// ordinals returns the order that PostgreSQL gives to some rows without ORDER BY, and on which queries rely: that of
+// the branches of UNION ALL, and of set-returning functions on one row. For other rows it returns nil.
+func (c *Catalog) ordinals(n *rel.Node) (order []rel.Sort) {
 	for ; !isSingle(n); n = n.In[0] {
 		switch n.Kind {
+		case rel.Union:
+			return []rel.Sort{{Expr: c.branchNumber(n)}}
 		case rel.Expand:
 			order = slices.Insert(order, 0, rel.Sort{Expr: n.New[len(n.New)-1]})
 		case rel.Filter, rel.Map, rel.Join, rel.Top:
@@ -74,6 +80,42 @@ func ordinals(n *rel.Node) (order []rel.Sort) {
 		}
 	}
 	return order
+}
+
+// branchNumber returns a column that numbers the inputs of a Union, which it adds unless it is the last.
+func (c *Catalog) branchNumber(n *rel.Node) *expr.Expr {
+	isNumbered, branches := true, slices.Clone(n.Branches)
+	for i, values := range branches {
+		isNumbered = isNumbered && values[len(values)-1].Equal(integer(int64(i)))
+		branches[i] = append(slices.Clip(values), integer(int64(i)))
+	}
+	if !isNumbered {
+		n.New, n.Branches = append(slices.Clip(n.New), c.column(bigintType, n.At)), branches
+	}
+	return n.New[len(n.New)-1]
+}
+
+// withOrdinals returns a Group whose calls collect their rows by ordinals, unless they have an order.
+func (c *Catalog) withOrdinals(g *rel.Node) *rel.Node {
+	g = g.On(g.In...)
+	g.Calls = apply(g.Calls, func(call *rel.Call) *rel.Call {
+		if call.Collects() && len(call.Order) == 0 {
+			call = new(*call)
+			call.Order = c.ordinals(g.In[0])
+		}
+		return call
+	})
+	return g
+}
+
+// knowsAllOrders reports whether the block's rows can be sorted by ordinals and by outer columns. Planner 1 does that
+// only in functions and dependent joins.
+func (b *block) knowsAllOrders() bool {
+	if b.Planner > 1 || b.outermost().variables != nil {
+		return true
+	}
+	_, _, ok := b.decorrelate(b.node)
+	return !ok
 }
 
 // orderCall gives the order of the block's rows to an aggregate that shows it.

@@ -71,6 +71,8 @@ func (d *domain) push(n *rel.Node) (_ *rel.Node, columns []*expr.Expr) {
 		return d.pushUnion(n)
 	case n.Kind == rel.Cross || n.Kind == rel.Join:
 		return d.pushJoin(n)
+	case n.Kind == rel.Group:
+		n = d.withOrdinals(n)
 	}
 
 	in, columns := d.push(n.In[0])

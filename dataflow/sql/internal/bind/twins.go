@@ -89,6 +89,9 @@ func (b *block) groupTwins(keys []*expr.Expr, following ...[]*expr.Expr) {
 	if !slices.ContainsFunc(keys, b.hasDeferred) {
 		return
 	}
+	for _, c := range b.groupingSets.calls {
+		following = append(following, c.args)
+	}
 	input := b.node.Columns()
 	var varies func(e *expr.Expr) bool
 	varies = func(e *expr.Expr) bool {
