@@ -55,7 +55,7 @@ func TestUndeclaredLabel(t *testing.T) {
 	t.Parallel()
 	for _, query := range []string{
 		"SELECT max(e) FROM t", "SELECT id FROM t ORDER BY es LIMIT 1", "SELECT id FROM t WHERE e > 'low'",
-		"SELECT array_agg(id) FROM (SELECT * FROM t ORDER BY e)", "SELECT rank() OVER (ORDER BY e) FROM t",
+		"SELECT array_agg(id) FROM (SELECT * FROM t ORDER BY e)", "SELECT greatest(e, 'low') FROM t",
 		"SELECT (SELECT array_agg(x ORDER BY x) FROM unnest(es) x) FROM t",
 	} {
 		t.Run(query, func(t *testing.T) {

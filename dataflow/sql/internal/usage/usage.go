@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/dynamic"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
 // A Column names a column of a source.
@@ -89,6 +90,9 @@ func (a *analysis) scan(n *rel.Node) {
 			a.use(dynamic.Read, n.At, v)
 			return v
 		})
+		if c.Type.Kind == row.Citext && slices.Contains(n.Source.Key, i) { // its rules decide which rows there are
+			a.use(dynamic.Group, n.At, a.value(n.New[i]))
+		}
 	}
 }
 
