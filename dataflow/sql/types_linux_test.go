@@ -19,6 +19,11 @@ var typedQueries = []string{
 	"SELECT id, e FROM t ORDER BY e, es DESC, id LIMIT 3",
 	"SELECT * FROM (SELECT id, rank() OVER (PARTITION BY c ORDER BY e) FROM t) WHERE rank <= 2",
 	"SELECT id, greatest(e, 'mid'), (SELECT max(x) FROM unnest(es) x), e = ANY (es) FROM t",
+	"SELECT id, max(e) OVER (PARTITION BY c ORDER BY e, id), rank() OVER (ORDER BY c), lag(j) OVER (ORDER BY id) FROM t",
+	"SELECT e, lower(c), count(*) FROM t GROUP BY ROLLUP (e, c)",
+	"SELECT id, ARRAY(SELECT e FROM u WHERE u.e >= t.e ORDER BY 1), (SELECT to_json(u) FROM u WHERE u.c = t.c) FROM t",
+	"SELECT (SELECT json_agg(ROW(t, u.e) ORDER BY u.c) FROM u WHERE u.e < t.e) FROM t",
+	"SELECT t.c, u.c d FROM t JOIN u USING (c) WHERE t.c::text = 'a' OR u.c = 'B'",
 	"SELECT lower(c), count(*), count(DISTINCT p) n FROM t GROUP BY c",
 	"SELECT count(DISTINCT c), count(DISTINCT c::text) n, lower(max(c)) FROM t",
 	"SELECT t.c, u.c d, t.c = u.c::text FROM t FULL JOIN u ON t.c = u.c",
@@ -37,7 +42,7 @@ var typedQueries = []string{
 		"ON x.e IS NOT DISTINCT FROM u.e",
 	"SELECT to_json(x.*), (x).p FROM u LEFT JOIN LATERAL (SELECT p FROM t WHERE t.c = u.c ORDER BY id LIMIT 1) x ON true",
 	"SELECT count(b), count(a.*) n FROM t b RIGHT JOIN t a ON false",
-	"SELECT m, m[2][1] a, m[3][2] b FROM (SELECT array_agg(ARRAY[j::text, p::text] ORDER BY id) m FROM t)",
+	"SELECT m IS NULL, m[2][1] a, m[3][2] b FROM (SELECT array_agg(ARRAY[j::text, p::text] ORDER BY id) m FROM t)",
 	"SELECT corr(id, length(p))::numeric(9, 6), regr_slope(id, length(p))::numeric(9, 6), " +
 		"regr_intercept(id, length(p))::numeric(9, 6), regr_r2(id, length(p))::numeric(9, 6), " +
 		"covar_samp(id, length(p))::numeric(9, 6) FROM t",

@@ -28,6 +28,7 @@ func isLocal(n *rel.Node) bool {
 
 // localAggregate returns the expression for an aggregate of a constant node.
 func localAggregate(n *rel.Node, call *rel.Call) *expr.Expr {
+	call = call.Checked()
 	l := &local{call: call, slots: map[expr.ID]int{}}
 	define := func(column *expr.Expr) (isNew bool) {
 		if _, ok := l.slots[column.Column]; ok {

@@ -43,12 +43,18 @@ func (b *Binder) Row(at fault.Pos, names []string, values []*Expr) *Expr {
 			return row.Value{Kind: row.Record, S: string(buf)}
 		}
 	}, args...)
-	e.detail = e.Type.Identity()
+	e.detail = t.Identity()
+	if len(e.detail) > maxRowType {
+		fault.Refuse(at, "a row with so many nested fields", "convert some with to_jsonb")
+	}
 	return e
 }
 
 // maxRowDepth bounds the nesting of records, each level of which doubles the quotes in their text.
 const maxRowDepth = 4
+
+// maxRowType bounds the bytes that describe the type of a record, which nesting would multiply.
+const maxRowType = 256 << 10
 
 func depthOf(t row.Type) (depth int) {
 	if t.Scalar().Kind != row.Record {

@@ -97,7 +97,14 @@ var traits = map[string]trait{
 	"numrange": plainText, "point": plainText, "tsquery": plainText,
 }
 
-func (t Type) hasTrait(want trait) bool { return t.Kind != Opaque || traits[t.Def.Name]&want != 0 }
+func (t Type) hasTrait(want trait) bool {
+	if t.Kind != Opaque {
+		return true
+	}
+	// In another schema, a name such as point or money may be that of a user's composite.
+	isKnown := t.Def.Schema == "" || t.Def.Schema == "pg_catalog" || t.Def.Name == "hstore"
+	return isKnown && traits[t.Def.Name]&want != 0
+}
 
 // HasEquality reports whether [Compare] finds the same values of a scalar type equal as PostgreSQL does.
 func (t Type) HasEquality() bool { return t.Kind != JSONText && t.hasTrait(equality) }

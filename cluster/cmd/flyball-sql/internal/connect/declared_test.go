@@ -47,7 +47,7 @@ func TestDeclaredTypesFollowChanges(t *testing.T) {
 	p, psql := newDeclaredPlace(t)
 	queries := []string{
 		`TABLE t`, `SELECT e, count(*) FROM t GROUP BY e`, `SELECT doc, spot, mail::text::ext.citext FROM t`,
-		`SELECT max(e) FROM t WHERE o = 0`,
+		`SELECT max(e) FROM t WHERE o = 0`, `SELECT array_agg(ARRAY[code, pad] ORDER BY mail) FROM t`,
 	}
 	sinks := ""
 	for i, query := range queries {
