@@ -192,6 +192,12 @@ paths.long-node := cluster/node cluster/replica cluster/internal/control cluster
 deep/long-node:
 	$(call all_cases,./cluster/node ./test/system/stack)
 
+PARTS += keep
+about.keep := Keep views through kills and migrations, and read 10,000 times after flyball_wait
+paths.keep := cluster/cmd/flyball-sql/internal cluster/command/driver.go
+deep/keep:
+	$(WITH_SERVERS) go test $(SLOW) -run TestKeep ./cluster/cmd/flyball-sql -long
+
 PARTS += long-connectors
 about.long-connectors := Crash a broker, play a month on PostgreSQL, and run each test of objects on both stores
 paths.long-connectors := dataflow/kafka dataflow/objects dataflow/postgres cluster/cmd/flyball-transfer examples/orders \

@@ -28,6 +28,7 @@ type ExitError struct {
 	Err  error
 }
 
+// Error returns the text of Err.
 func (e *ExitError) Error() string { return e.Err.Error() }
 
 func (a *app) driverCommand(d Driver) *cli.Command {

@@ -115,8 +115,13 @@ func (a *app) run(ctx context.Context, cmd *cli.Command) error {
 func (a *app) runToEnd(r *runner.Runner, guard access.Guard, picture *pictureFile) error {
 	interrupts, unsubscribe := a.subscribeInterrupts()
 	defer unsubscribe()
-	if isVerbose := a.settings.Verbose || a.settings.LogLevel == "debug"; isVerbose || !a.isDriven && a.scriptFlags.Query == "" {
+	isVerbose := a.settings.Verbose || a.settings.LogLevel == "debug"
+	if isVerbose || !a.isDriven && a.scriptFlags.Query == "" {
 		r.Describe(isVerbose)
+	} else if a.isDriven {
+		for _, w := range r.Plan.Warnings {
+			a.warn(w.String())
+		}
 	}
 	closeServer, err := a.listen(r, guard)
 	if err != nil {

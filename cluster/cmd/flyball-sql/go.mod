@@ -11,6 +11,7 @@ require (
 	github.com/flyball-stream/flyball/dataflow/postgres v0.0.0-20270102150805-c13bc7c1c622
 	github.com/flyball-stream/flyball/dataflow/registry v0.0.0-20270102150805-c13bc7c1c622
 	github.com/flyball-stream/flyball/dataflow/sql v0.0.0-20270102150805-c13bc7c1c622
+	github.com/jackc/pgx/v5 v5.13.0
 	github.com/minio/minio-go/v7 v7.4.1
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
@@ -71,7 +72,6 @@ require (
 	github.com/jackc/pglogrepl v0.0.0-20251213150135-2e8d0df862c1 // indirect
 	github.com/jackc/pgpassfile v1.0.0 // indirect
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
-	github.com/jackc/pgx/v5 v5.13.0 // indirect
 	github.com/jhump/protoreflect/v2 v2.0.1 // indirect
 	github.com/klauspost/compress v1.21.0 // indirect
 	github.com/klauspost/cpuid/v2 v2.4.2 // indirect

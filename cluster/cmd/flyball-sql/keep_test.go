@@ -346,6 +346,56 @@ func TestKeepFollowsMigrations(t *testing.T) {
 	p.stop()
 }
 
+func TestKeepFollowsSources(t *testing.T) {
+	long.Only(t)
+	t.Parallel()
+	server := pgserver.Start(t)
+	a := adminOf(t, server.URL(), ordersSQL+"CREATE VIEW constant AS VALUES (1), (1)")
+	p := a.live("revenue constant")
+	server.Crash()
+	server.Start()
+	a.conn = a.session("")
+	a.follows("revenue_live", "TABLE revenue")
+
+	a.do("ALTER TABLE orders RENAME TO sales; ALTER TABLE sales RENAME price TO amount",
+		"CREATE VIEW orders AS SELECT city, amount AS price FROM sales")
+	a.follows("revenue_live", "TABLE revenue")
+	p.stop()
+	a.do(endSenders, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots",
+		"DELETE FROM sales WHERE id = 1")
+	a.live("")
+	a.run(0, a.keep("-verify"), "constant_live equals its view (rows: 2)")
+}
+
+const endSenders = `SELECT pg_terminate_backend(active_pid, 60000) FROM pg_replication_slots
+	WHERE database = current_database()`
+
+func TestKeepLosesDirectory(t *testing.T) {
+	long.Only(t)
+	a := newAdmin(t, "")
+	a.live("revenue -state lost").stop()
+	_, statements, _ := strings.Cut(a.run(1, a.keep("-state new"), "began with -state lost"), "run: ")
+	a.do(endSenders, statements, "DELETE FROM orders WHERE city = 'Lund'")
+	a.live("-state new")
+	a.follows("revenue_live", "TABLE revenue")
+}
+
+// TestKeepInCopy restores a dump on the same server. The copy has the job's state, but its slot is not the copy's.
+func TestKeepInCopy(t *testing.T) {
+	long.Only(t)
+	a := newAdmin(t, "")
+	a.live("revenue").stop()
+	staging := adminOf(t, pgserver.Database(t), "")
+	must(t, a.shell(fmt.Sprintf("%s '%s' | %s -X -v ON_ERROR_STOP=1 '%s'", pgserver.Program(t, "pg_dump"), a.url,
+		pgserver.Program(t, "psql"), staging.url)).Run())
+	staging.run(1, staging.keep(""), "is a copy")
+	staging.run(0, staging.keep("-remove"))
+	staging.live("revenue")
+	a.want("SELECT count(*) FROM pg_replication_slots WHERE database = current_database()", "1")
+	a.live("")
+	a.follows("revenue_live", "TABLE revenue")
+}
+
 func TestKeepSeveralJobs(t *testing.T) {
 	long.Only(t)
 	odd := `"a.B"."it's ""` + "\n" + strings.Repeat("é", 28) + `"`
@@ -375,13 +425,15 @@ func TestKeepVerifiesTypesAndClock(t *testing.T) {
 	long.Only(t)
 	a := newAdmin(t, `CREATE EXTENSION citext; CREATE TYPE mood AS ENUM ('sad');
 		DO $$BEGIN EXECUTE format('ALTER DATABASE %I SET timezone = ''Pacific/Chatham''', current_database()); END$$;
-		CREATE TABLE visits (id serial PRIMARY KEY, who citext, x float8, doc json, m mood, at timestamptz DEFAULT now());
+		CREATE TABLE visits (id serial PRIMARY KEY, who citext, x float8, doc json, m mood,
+			at timestamptz DEFAULT now());
 		INSERT INTO visits (who, x, doc) VALUES ('Al', 0.1, '{"b": 1,  "a": 2}'), ('AL', 0.2, NULL), ('b', 'NaN', '1');
 		CREATE VIEW people AS SELECT who, sum(x), max(m) FROM visits GROUP BY 1;
 		CREATE VIEW docs AS SELECT doc, at::timestamp FROM visits;
 		CREATE VIEW top AS SELECT id FROM visits ORDER BY at, id LIMIT 1;
 		CREATE MATERIALIZED VIEW past AS SELECT id, at FROM visits WHERE at <= now();
-		CREATE VIEW ages AS SELECT id, now() - at AS since, current_date AS day, age(at) FROM past`)
+		CREATE VIEW ages AS SELECT id, now() - at AS since, current_date AS day, age(at), 'now'::text::timestamp AS old
+			FROM past`)
 	a.live("people docs top past ages")
 	a.do("ALTER TYPE mood ADD VALUE 'glad'")
 	for i := range 20 {
@@ -408,7 +460,8 @@ func TestKeepTutorial(t *testing.T) {
 			u.write("typed.sql", b.Text)
 			psql := fmt.Sprintf("%s -Xq -v ON_ERROR_STOP=1 -f typed.sql '%s'", pgserver.Program(t, "psql"), db)
 			printed, err := u.shell(psql).CombinedOutput()
-			if out = string(printed); err != nil {
+			out = string(printed)
+			if err != nil {
 				t.Fatalf("line %d: %v\n%s", b.Line, err, out)
 			}
 		case strings.Contains(b.Text, "# keeps running"):

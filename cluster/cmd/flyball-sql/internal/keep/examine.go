@@ -137,13 +137,13 @@ func (d *database) describe(ctx context.Context, c *imports.Closure, v *view) er
 	})
 }
 
-// compile returns the steps of a script. Its error names no line, because the user has no file.
+// compile returns the steps of a script. Its error names the view or function that has the mistake.
 func compile(script string) (*plan.Graph, error) {
 	g, err := dataflow.Define("sql", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
-		sql.Run(g, "keep.sql", script, connect.All(io.Discard))
+		sql.Run(g, "its table", script, connect.All(io.Discard))
 	}).Build(new(struct{}))
 	if mistake, ok := errors.AsType[*dataflow.BuildError](err); ok {
-		return nil, mistake.Err
+		return nil, fmt.Errorf("%s: %w", mistake.At.File, mistake.Err)
 	}
 	return g, err
 }

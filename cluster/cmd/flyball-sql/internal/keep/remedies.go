@@ -1,6 +1,10 @@
 package keep
 
-import "github.com/flyball-stream/flyball/dataflow/remedy"
+import (
+	"maps"
+
+	"github.com/flyball-stream/flyball/dataflow/remedy"
+)
 
 // adviseKeep replaces the remedies for scripts, because the user has none to edit.
 func adviseKeep() {
@@ -9,8 +13,10 @@ func adviseKeep() {
 			remedy.Phrases[phrase] = words
 		}
 	}
-	remedy.Phrases[remedy.DropBad] = "Correct or delete the row"
-	remedy.Phrases[remedy.DropRefused] = "; drop the constraint, unique index or trigger that refuses the row"
+	maps.Copy(remedy.Phrases, map[string]string{
+		remedy.DropBad:     "Correct or delete the row",
+		remedy.DropRefused: "; drop the constraint, unique index or trigger that refuses the row",
+	})
 }
 
 // phrases has the command's words by those for scripts.

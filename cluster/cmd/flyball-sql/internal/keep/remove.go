@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"hash/crc32"
 	"slices"
 	"strings"
 	"time"
@@ -75,11 +74,11 @@ func (k *keeper) removeViews(ctx context.Context, jobs []*job, j *job, views []*
 
 func (d *database) dropTables(ctx context.Context, views []*view) error {
 	for _, v := range views {
-		statement := "DELETE FROM flyball_keep.views WHERE name = " + literal(v.Name)
-		if v.Target.OID != 0 {
-			statement += "; DROP TABLE " + v.Target.SQL
+		err := d.exec(ctx, "DELETE FROM flyball_keep.views WHERE name = $1", v.Name)
+		if err == nil && v.Target.OID != 0 {
+			err = d.exec(ctx, "DROP TABLE "+v.Target.SQL)
 		}
-		if err := d.exec(ctx, statement); err != nil {
+		if err != nil {
 			return err
 		}
 	}
@@ -99,7 +98,8 @@ UNION ALL SELECT format($f$
 	WHERE id ~ ('^(keys-)?' || left(encode(sha256(convert_to(name, 'UTF8')), 'hex'), 16))
 $f$, relnamespace::regnamespace, $2::text[])
 FROM pg_class
-WHERE relname = 'flyball_ledger' AND has_schema_privilege(relnamespace, 'USAGE') AND has_table_privilege(oid, 'DELETE')`
+WHERE relname = 'flyball_ledger' AND has_schema_privilege(relnamespace, 'USAGE')
+	AND pg_get_userbyid(relowner) = current_user`
 
 const (
 	dropPublications = "SELECT format('DROP PUBLICATION %I', pubname) FROM pg_publication WHERE pubname ~ $1"
@@ -134,20 +134,29 @@ func (d *database) dropJob(ctx context.Context, j *job) error {
 	if err != nil {
 		return err
 	}
-	// The connector ends the names of a feed's slot and publication with a hash of its step.
-	slots := fmt.Sprintf("^flyball_[a-z0-9]+_%08x$", crc32.ChecksumIEEE([]byte(j.feed()+"/feed")))
-	// After the first error, the transaction refuses all further statements.
-	return cmp.Or(d.dropTables(ctx, j.views), d.execEach(ctx, deleteRows, j.Name, states),
-		d.execEach(ctx, dropPublications, slots), d.uninstall(ctx), d.exec(ctx, dropSlots, slots))
+	if err := d.dropTables(ctx, j.views); err != nil {
+		return err
+	}
+	if err := d.execEach(ctx, deleteRows, j.Name, states); err != nil {
+		return err
+	}
+	if err := d.execEach(ctx, dropPublications, j.slots()); err != nil {
+		return err
+	}
+	if err := d.uninstall(ctx); err != nil {
+		return err
+	}
+	return d.exec(ctx, dropSlots, j.slots())
 }
 
 // dropOutside has the statements that drop the procedures in other schemas, and the ledgers that no other flow uses.
 const dropOutside = `
 SELECT 'DROP PROCEDURE ' || oid::regprocedure FROM pg_proc
-WHERE proname = 'flyball_wait' AND obj_description(oid, 'pg_proc') = $1
+WHERE proname = 'flyball_wait' AND obj_description(oid, 'pg_proc') = $1 AND pg_get_userbyid(proowner) = current_user
 UNION ALL SELECT format('DO %L', format('BEGIN LOCK %1$I.flyball_ledger; IF NOT EXISTS (TABLE %1$I.flyball_ledger) '
 	'THEN DROP TABLE %1$I.flyball_ledger, %1$I.flyball_spill; END IF; END', schema))
-FROM flyball_keep.ledgers WHERE to_regclass(quote_ident(schema) || '.flyball_ledger') IS NOT NULL`
+FROM flyball_keep.ledgers JOIN pg_class ON oid = to_regclass(quote_ident(schema) || '.flyball_ledger')
+WHERE pg_get_userbyid(relowner) = current_user`
 
 const dropSchema = `
 DROP ROUTINE flyball_keep.flyball_wait, flyball_keep.mark;

@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // run adds views to a job, and runs it until ctx ends.
@@ -28,8 +31,8 @@ func (k *keeper) run(ctx context.Context, names []string) error {
 		case w.job == nil:
 			return errors.New("the job has been removed from the database")
 		case ctx.Err() != nil || w.job.Version == running.Version:
-			k.host.Say("the tables keep their rows. While the job has no process, the server retains WAL for it; " +
-				"to end it for good, run: keep -remove URL")
+			k.host.Say("the tables keep their rows. While the job has no process, the server retains WAL for it; "+
+				"to end it for good, run: keep -remove -job %s URL", running.Name)
 			return err
 		}
 		k.host.Say("views or tables have changed; going on with their new definitions")
@@ -65,6 +68,9 @@ func (w *watcher) start(ctx context.Context, names []string) error {
 	slices.SortFunc(j.views, func(a, b *view) int { return cmp.Compare(a.Name, b.Name) })
 
 	if err := w.setFlags(j); err != nil {
+		return err
+	}
+	if err := w.checkSlot(ctx, j); err != nil {
 		return err
 	}
 	if err := w.revise(ctx, jobs, j); err != nil {
@@ -107,6 +113,28 @@ func (k *keeper) setFlags(j *job) error {
 	return k.host.SetFlags(flags)
 }
 
+// checkSlot returns an error if a job has run in another database, or with a directory that is not there.
+func (k *keeper) checkSlot(ctx context.Context, j *job) error {
+	const query = "SELECT slot_name, database, current_database() FROM pg_replication_slots WHERE slot_name ~ $1"
+	var slot, its, ours string
+	switch err := k.db.QueryRow(ctx, query, j.slots()).Scan(&slot, &its, &ours); {
+	case errors.Is(err, pgx.ErrNoRows):
+		return nil
+	case err != nil:
+		return err
+	case its != ours:
+		return fmt.Errorf("job %q is a copy of the one in database %s; run keep -remove on this database, and then "+
+			"name the views again", j.Name, its)
+	}
+	dir := k.host.Flag("state")
+	if _, err := os.Stat(dir); dir == "" || err == nil {
+		return nil
+	}
+	return fmt.Errorf("the state of job %q is not in %s; it began with -state %s. If that is lost, stop the job's "+
+		"other process, and to compute the tables again, run: SELECT pg_drop_replication_slot('%s'); "+
+		"DROP PUBLICATION IF EXISTS %[4]s", j.Name, dir, j.Directory, slot)
+}
+
 func (j *job) stateIn(dir string) string {
 	return filepath.Join(dir, fmt.Sprintf("%s-%08x", j.Name, j.ID))
 }
@@ -116,6 +144,9 @@ func (w *watcher) runScript(ctx context.Context) error {
 	j := w.job
 	for _, v := range j.views {
 		w.host.Say("keeping %s in %s", v.Source.SQL, v.Target.SQL)
+	}
+	if len(w.added) > 0 {
+		w.host.Say("loading; a new table is empty until its result is complete")
 	}
 	running, stop := context.WithCancel(ctx)
 	var watching sync.WaitGroup

@@ -12,6 +12,11 @@ import (
 // feed returns the name of the job's source, by which its slot is found.
 func (j *job) feed() string { return fmt.Sprintf("db-%08x", j.ID) }
 
+// slots returns a pattern for the job's slots and publications. The connector ends their names with a hash of its step.
+func (j *job) slots() string {
+	return fmt.Sprintf("^flyball_[a-z0-9]+_%08x$", crc32.ChecksumIEEE([]byte(j.feed()+"/feed")))
+}
+
 // sourceOptions returns the options of the tables that the job reads.
 func (j *job) sourceOptions(imports.Table) map[string]string {
 	o := map[string]string{"url": "env:" + urlVariable, "feed": j.feed(), "fixed_keys": "false", "auto_reread": "true"}

@@ -218,7 +218,7 @@ func (d *database) lookUp(ctx context.Context, jobs []*job, name string) (*job, 
 	}
 	if r.Kind != "v" && r.Kind != "m" {
 		return nil, nil, fmt.Errorf("the database has no view %s; write its name as in SQL, such as "+
-			`'sales."ByDay"'; keep -check URL lists all views`, name)
+			`'sales."Daily"'; keep -check URL lists all views`, name)
 	}
 	return nil, &view{Name: r.SQL, Source: r}, nil
 }

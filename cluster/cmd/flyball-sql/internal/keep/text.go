@@ -86,6 +86,11 @@ var clockTypes = map[string]string{
 	"current_time": "timetz", "localtime": "time",
 }
 
+var (
+	clockCall  = regexp.MustCompile(`^(now|(transaction|statement|clock)_timestamp)\($`)
+	castOfText = regexp.MustCompile(`(?i)^::text\)?::(date|time)`) // as old servers have printed the keywords
+)
+
 // atTime returns a query in which the clock shows a given time.
 func atTime(query, now string) string {
 	t := append(scan(query), "", "", "")
@@ -94,7 +99,9 @@ func atTime(query, now string) string {
 		word := t.word(i)
 		keyword, hasPrecision := strings.CutSuffix(word, "(")
 		switch kind := clockTypes[keyword]; {
-		case word == "now(", word == "transaction_timestamp(", word == "statement_timestamp(":
+		case t.at(i) == "'now'" && castOfText.MatchString(t[i+1:min(i+8, len(t))].String()):
+			t[i] = now
+		case clockCall.MatchString(word):
 			t[i], t[i+1] = "CAST(", now+" AS timestamptz"
 		case word == "age(" && t.hasOneArgument(i):
 			t[i+1] += now + "::date::timestamp, "

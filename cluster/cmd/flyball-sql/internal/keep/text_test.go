@@ -18,13 +18,14 @@ func TestExpand(t *testing.T) {
 }
 
 func TestAtTime(t *testing.T) {
-	const timeless = `'now()', s.now(), age(a, b) AS "current_date", t.now`
+	const timeless = `'now()', 'now'::text, s.now(), age(a, b) AS "current_date", t.now`
 	for query, want := range map[string]string{
-		timeless:            timeless,
-		"now() AS now":      "CAST('T'::timestamptz AS timestamptz) AS now",
-		"CURRENT_DATE - 1":  "CAST('T'::timestamptz AS date) - 1",
-		"LOCALTIMESTAMP(2)": "CAST('T'::timestamptz AS timestamp(2)) ",
-		"age(f(a, b))":      "age('T'::timestamptz::date::timestamp, f(a, b))",
+		timeless:              timeless,
+		"now() AS now":        "CAST('T'::timestamptz AS timestamptz) AS now",
+		"CURRENT_DATE - 1":    "CAST('T'::timestamptz AS date) - 1",
+		"LOCALTIMESTAMP(2)":   "CAST('T'::timestamptz AS timestamp(2)) ",
+		"('now'::text)::date": "('T'::timestamptz::text)::date",
+		"age(f(a, b))":        "age('T'::timestamptz::date::timestamp, f(a, b))",
 	} {
 		if got := atTime(query, "T"); got != want {
 			t.Errorf("%s: got %s, want %s", query, got, want)

@@ -117,7 +117,8 @@ func (w *watcher) followCatalog(ctx context.Context) error {
 	if err != nil || j == nil {
 		return err
 	}
-	if w.failure = nil; isDue {
+	w.failure = nil
+	if isDue {
 		w.failure = w.revise(ctx, jobs, j)
 	}
 	if w.failure == nil {
