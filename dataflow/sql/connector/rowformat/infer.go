@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 	"unsafe"
 
@@ -109,8 +110,8 @@ func isCode(text string) bool {
 	return len(text) > 1 && (text[0] == '+' || text[0] == '0' && text[1] >= '0' && text[1] <= '9')
 }
 
-var dateAndTime = regexp.MustCompile(
-	`^(\d{4}-\d\d-\d\d|\d\d?[-/.]\d\d?[-/.]\d{4})([T ]\d\d?:\d\d(:\d\d(\.\d+)?)?( ?(Z|UTC|[-+]\d\d(:?\d\d)?))?)?$`)
+var dateAndTime = regexp.MustCompile(`^(\d{4}[-/]\d\d[-/]\d\d|\d\d?[-/.]\d\d?[-/.]\d{4})` +
+	`([T ]\d\d?:\d\d(:\d\d(\.\d+)?)?( ?(Z|UTC|[-+]\d\d(:?\d\d)?))?)?$`)
 
 // formOfTime returns the kind that the text of a time needs.
 func formOfTime(text string) row.Kind {
@@ -123,9 +124,14 @@ func formOfTime(text string) row.Kind {
 	return row.Timestamptz
 }
 
-// kindOfText returns the kind of a text that is a time with only one meaning, or else Text.
-func (c *column) kindOfText(text string) row.Kind {
-	if dateAndTime.MatchString(text) {
+// kindOfText returns the kind of a text that is a time, or else Text. If the order of day and month is open, the job
+// asks for the option date_order; as a text, the column would sort wrongly without a word.
+func kindOfText(text string) row.Kind {
+	if !dateAndTime.MatchString(text) {
+		return row.Text
+	}
+	for _, order := range []string{"dmy", "mdy"} {
+		c := column{zone: time.UTC, dateOrder: order}
 		if _, err := c.parse(text, row.Type{Kind: formOfTime(text)}); err == nil {
 			return formOfTime(text)
 		}
@@ -143,11 +149,6 @@ func checkInferred(text string, k row.Kind) error {
 	return nil
 }
 
-// anyColumn returns a column with the options of a table.
-func anyColumn(t *connector.Table) *column {
-	return &textColumnsOf(&connector.Table{Columns: make([]connector.Column, 1), Options: t.Options, Zone: t.Zone})[0]
-}
-
 // A lineWatcher is a decoder that passes each line to a function.
 type lineWatcher struct {
 	lines.Headless
@@ -160,8 +161,8 @@ func (w *lineWatcher) Decode(line []byte, _ unsafe.Pointer) (bool, error) {
 }
 
 // InferJSON returns the columns of files with an object in each line.
-func InferJSON(t *connector.Table, sample LineSampler) ([]connector.Column, error) {
-	g, c := newGuess(), anyColumn(t)
+func InferJSON(sample LineSampler) ([]connector.Column, error) {
+	g := newGuess()
 	w := &lineWatcher{see: func(line []byte) {
 		d := json.NewDecoder(bytes.NewReader(line))
 		if first, _ := d.Token(); first != json.Delim('{') { // the job reports it
@@ -174,7 +175,7 @@ func InferJSON(t *connector.Table, sample LineSampler) ([]connector.Column, erro
 				return
 			}
 			if name, _ := key.(string); name != "" {
-				g.add(name, row.Type{Kind: c.kindOfJSON(value)})
+				g.add(name, row.Type{Kind: kindOfJSON(value)})
 			}
 		}
 	}}
@@ -188,7 +189,7 @@ func InferJSON(t *connector.Table, sample LineSampler) ([]connector.Column, erro
 	return g.columns()
 }
 
-func (c *column) kindOfJSON(value []byte) row.Kind {
+func kindOfJSON(value []byte) row.Kind {
 	switch value[0] {
 	case 'n':
 		return row.Null
@@ -197,7 +198,7 @@ func (c *column) kindOfJSON(value []byte) row.Kind {
 	case '{', '[':
 		return row.JSONB
 	case '"':
-		return c.kindOfText(string(value[1 : len(value)-1]))
+		return kindOfText(string(value[1 : len(value)-1]))
 	}
 	return kindOfNumber(string(value))
 }
@@ -229,7 +230,8 @@ func InferParquet(
 		}
 		return open(in, at)
 	}
-	if err := sample(format.File[row.Row](container.HandleOf(f)), Sample{typeSample.Files, typeSample.Files}); err != nil {
+	oneRowOfEach := Sample{Files: typeSample.Files, Rows: typeSample.Files}
+	if err := sample(format.File[row.Row](container.HandleOf(f)), oneRowOfEach); err != nil {
 		return nil, err
 	}
 	return g.columns()

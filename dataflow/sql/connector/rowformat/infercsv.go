@@ -19,7 +19,7 @@ import (
 // InferCSV returns the columns of CSV files. The first lines of one file show the names. With those, the decoder of the
 // job reads the sample, whose values show the types.
 func InferCSV(t *connector.Table, sample LineSampler) ([]connector.Column, error) {
-	options, c, g := csvInputOptions(t.Options), anyColumn(t), newGuess()
+	options, g := csvInputOptions(t.Options), newGuess()
 	top, err := firstLines(sample, options)
 	if err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func InferCSV(t *connector.Table, sample LineSampler) ([]connector.Column, error
 	for _, name := range names {
 		g.add(name, row.Type{})
 	}
-	codec := lines.Codec{Extension: ".csv", NewCSV: func() *plaintext.CSVDecoder { return g.csvDecoder(c, options) }}
+	codec := lines.Codec{Extension: ".csv", NewCSV: func() *plaintext.CSVDecoder { return g.csvDecoder(options) }}
 	if err := sample(Lines[row.Row]{codec}, typeSample); err != nil {
 		return nil, err
 	}
@@ -40,14 +40,14 @@ func InferCSV(t *connector.Table, sample LineSampler) ([]connector.Column, error
 }
 
 // csvDecoder returns a decoder that adds the values of each row. Setters also see lines that are no rows.
-func (g *guess) csvDecoder(c *column, options plaintext.CSV) *plaintext.CSVDecoder {
+func (g *guess) csvDecoder(options plaintext.CSV) *plaintext.CSVDecoder {
 	kinds, all := make([]row.Kind, len(g.names)), make([]plaintext.DynamicColumn, len(g.names))
 	for i, name := range g.names {
 		all[i].Name, all[i].SetNull = name, func() error { kinds[i] = row.Null; return nil }
 		all[i].NewSetter = func(n plaintext.Notation) func(unsafe.Pointer, []byte) error {
 			return func(_ unsafe.Pointer, text []byte) error {
 				if g.types[name].Kind != row.Text {
-					kinds[i] = c.kindOfCell(strings.TrimSpace(view(text)), n)
+					kinds[i] = kindOfCell(strings.TrimSpace(view(text)), n)
 				}
 				return nil
 			}
@@ -65,17 +65,21 @@ var number = regexp.MustCompile(`^[-\x{2212}]?(\d+([eE][-+]\d+)?|\d*[.,]\d+([eE]
 	`\d{1,3}([,'\x{2019}\x{a0}\x{202f}]\d{3})+|\d{1,3}([., '\x{2019}\x{a0}\x{202f}]\d{3})+,\d+|` +
 	`\d{1,3}([, '\x{2019}\x{a0}\x{202f}]\d{3})+\.\d+)$`)
 
+// placeholder matches the usual texts for a missing value. They do not make a column of numbers one of texts, whose
+// maximum would be wrong without a word. The job asks for the option null instead.
+var placeholder = regexp.MustCompile(`^(?i:n/?a|null|none|nan|-?inf(inity)?|[-?.]|\\N|#N/A|#[A-Z/0]+[!?])$`)
+
 // kindOfCell returns the narrowest kind that loses nothing of a value.
-func (c *column) kindOfCell(text string, n plaintext.Notation) row.Kind {
+func kindOfCell(text string, n plaintext.Notation) row.Kind {
 	switch _, isInteger := plaintext.ParseSmallInt([]byte(text)); {
 	case isInteger && !isCode(text):
 		return row.Int8
-	case text == "":
+	case text == "" || placeholder.MatchString(text):
 		return row.Null
 	case strings.EqualFold(text, "true") || strings.EqualFold(text, "false"):
 		return row.Bool
 	case isCode(text) || !number.MatchString(text):
-		return c.kindOfText(text)
+		return kindOfText(text)
 	}
 	plain, err := n.Number([]byte(text))
 	if err != nil { // the job asks for the option decimal, unless other values show the mark

@@ -2,6 +2,9 @@ package bind
 
 import (
 	"slices"
+	"strconv"
+	"strings"
+	"unicode"
 
 	"github.com/sqlc-dev/oliphant/ast"
 	"google.golang.org/protobuf/proto"
@@ -30,6 +33,14 @@ func (c *Catalog) nameOf(r *ast.RangeVar) string {
 func (c *Catalog) newName(r *ast.RangeVar) string {
 	name := c.unused(c.nameOf(r), c.at(r))
 	c.schemas[name] = r.Schemaname
+	return name
+}
+
+// StepName returns the name of a table or view with escapes for control characters, which no step may have.
+func StepName(name string) string {
+	if strings.ContainsFunc(name, unicode.IsControl) {
+		return strconv.Quote(name)
+	}
 	return name
 }
 

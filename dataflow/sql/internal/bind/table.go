@@ -173,8 +173,8 @@ func (c *Catalog) connect(
 	onError := o.OneOf("on_error", "fail", "drop")
 	fault.Check(at, o.Err())
 	return connector.Table{
-		Name: name, Step: name, Options: o, Zone: c.Zone, Drops: onError == "drop" || onError == "" && c.Drops,
-		Uses: c.Uses, Schema: c.schemas[name],
+		Name: name, Schema: c.schemas[name], Step: StepName(name), Options: o, Zone: c.Zone, Uses: c.Uses,
+		Drops: onError == "drop" || onError == "" && c.Drops,
 	}, kind
 }
 

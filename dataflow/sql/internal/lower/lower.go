@@ -107,7 +107,7 @@ func (f *Flow) view(n *rel.Node) stream {
 	s, ok := f.views[n.View]
 	if !ok {
 		owner := f.owner
-		f.owner = cmp.Or(n.View.Name, owner)
+		f.owner = cmp.Or(bind.StepName(n.View.Name), owner)
 		s = f.lower(f.hoistClock(n.View.Optimized().Node))
 		f.views[n.View], f.owner = s, owner
 	}

@@ -1,9 +1,12 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -38,7 +41,7 @@ func Infer(ctx context.Context, name string, options *connector.Options) ([]conn
 	case "csv":
 		return rowformat.InferCSV(s.table, s.lines)
 	case "json":
-		return rowformat.InferJSON(s.table, s.lines)
+		return rowformat.InferJSON(s.lines)
 	case "parquet":
 		return rowformat.InferParquet(parquet.Format[row](), s.files)
 	}
@@ -76,7 +79,32 @@ func (s sampler) read(add func(*dataflow.Graph) dataflow.Stream[row], size rowfo
 	if err := errors.Join(s.table.Options.Err(), err); err != nil {
 		return err
 	}
-	source := g.Steps[0].Source.Source
+	var cancel context.CancelCauseFunc
+	s.ctx, cancel = context.WithCancelCause(s.ctx)
+	defer cancel(nil)
+	err = s.readSource(g.Steps[0].Source.Source, sampleSite(s.table.Step, cancel), size)
+	return cmp.Or(context.Cause(s.ctx), err)
+}
+
+// sampleSite returns the site of a source that fails where a job would wait for its service.
+func sampleSite(step string, fail func(error)) operator.Site {
+	return operator.Site{
+		Step: step, Log: slog.New(slog.DiscardHandler),
+		Count: func(string, int64) {}, Gauge: func(string, func() float64) {},
+		Idle: func(string) func() { return func() {} },
+		Wait: func(what string) func() {
+			fail(fmt.Errorf("that needs %s; try again, or declare the columns", what))
+			return func() {}
+		},
+	}
+}
+
+func (s sampler) readSource(source operator.Source, site operator.Site, size rowformat.Sample) error {
+	if starter, ok := operator.As[operator.Starter](source); ok {
+		if err := starter.Start(s.ctx, site); err != nil {
+			return err
+		}
+	}
 	splits, err := source.Splits(s.ctx)
 	if err != nil {
 		return err
@@ -101,7 +129,8 @@ func (s sampler) readSplit(source operator.Source, split operator.Split, pieces 
 	for pieces > 0 && err == nil {
 		f := &operator.Fetch{Batch: pool.Get()}
 		err = r.Read(s.ctx, f)
-		if pieces -= f.Batch.Len(); f.Refused != nil {
+		pieces -= f.Batch.Len()
+		if f.Refused != nil {
 			pieces -= f.Refused.Len()
 		}
 		f.Release()

@@ -186,10 +186,10 @@ func (c *catalog) schemasOf(ctx context.Context, setting string) ([]string, erro
 	return withPath[[]string](ctx, c, setting, "SELECT pg_catalog.current_schemas(true)")
 }
 
-// findSimilar returns the tables and views that have the name $1, regardless of case.
+// findSimilar returns the tables and views that have the name $1, regardless of case. Schema $2 comes first.
 const findSimilar = `
 SELECT c.oid, nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-WHERE lower(relname) = lower($1) AND relkind IN ('r', 'p', 'v', 'm') ORDER BY nspname, relname`
+WHERE lower(relname) = lower($1) AND relkind IN ('r', 'p', 'v', 'm') ORDER BY nspname <> $2, nspname, relname`
 
 // schemas returns the schemas that are not the server's own.
 func (c *catalog) schemas(ctx context.Context) ([]string, error) {

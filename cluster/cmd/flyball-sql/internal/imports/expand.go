@@ -222,13 +222,13 @@ func (s source) pathOf(name outline.Name) (path []string) {
 func (e *expansion) missing(ctx context.Context, name outline.Name) error {
 	remedy := "check its spelling, or declare it before this statement"
 	for _, s := range slices.Backward(e.imports) {
-		similar, err := list[Object](ctx, s.db.catalog, findSimilar, name.Name)
+		similar, err := list[Object](ctx, s.db.catalog, findSimilar, name.Name, withSchema(name).Schema)
 		if err != nil {
 			return err
 		}
 		if len(similar) > 0 {
-			remedy = "the database has " + similar[0].name(0).String() + ", so import that, and name it with the " +
-				"schema behind INTO"
+			remedy = "the database has " + similar[0].name(0).String() + ", so import its schema or " +
+				`"*" for all, and write the name as it is imported`
 		}
 	}
 	return fmt.Errorf("there is no table or view %s in the script or its imports; %s", name, remedy)

@@ -74,6 +74,6 @@ func fileTable(name outline.Name, path string) string {
 	if strings.HasPrefix(path, "s3://") {
 		kind = "objects"
 	}
-	return fmt.Sprintf("%sCREATE TABLE %s () WITH (connector = '%s', path = %s);", outline.Begin("table "+name.String()),
-		name, kind, outline.Literal(path))
+	return outline.Begin("table "+name.String()) +
+		fmt.Sprintf("CREATE TABLE %s () WITH (connector = '%s', path = %s);", name, kind, outline.Literal(path))
 }

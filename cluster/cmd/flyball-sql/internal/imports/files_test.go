@@ -3,10 +3,13 @@ package imports
 import (
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/connect"
 	"github.com/flyball-stream/flyball/dataflow"
@@ -41,8 +44,9 @@ func TestInference(t *testing.T) {
 		{"Zip,id,tel,nil\n12,99999999999999999999,+46,\n01,1,1,\n", "", "(zip text, id numeric, tel text, nil text)"},
 		{"a,b,c,d\n12E3,1.5e3,1_0,0x1\n", "", "(a text, b numeric, c text, d text)"},
 		{"a;b\n1,5;2,5\n3,5;4\n", "", "(a numeric, b numeric)"},
-		{"\ufeffSales,,\r\n\r\na,Unit price,A\r\n1,\"x\ny\",true\r\n", "", `(a bigint, "Unit price" text, "A" boolean)`},
-		{"a,b,c\n01/02/2026,2026-02-30,1.2.2026\n", "", "(a text, b text, c date)"},
+		{"\ufeffSales,,\r\n\r\na,Net sum,A\r\n1,\"x\ny\",true\r\n", "", `(a bigint, "Net sum" text, "A" boolean)`},
+		{"a,b,c\n01/02/2026,2026-02-30,1.2.2026\n", "", "(a date, b text, c date)"},
+		{"a,b\n9,NA\nn/a,EU\n", "", "(a bigint, b text)"},
 		{"a\n01/02/2026\nNA\n", ", date_order = 'dmy', null = 'NA'", "(a date)"},
 		{"a,b\n2026-03-01,2026-03-01 10:00\n2026-03-01 10:00,2026-03-01 10:00Z\n", "", "(a timestamp, b text)"},
 		{"a\nx;y\nz\n", "", "(a text)"},
@@ -62,6 +66,26 @@ func TestInference(t *testing.T) {
 		script := fmt.Sprintf("CREATE TABLE t () WITH (connector = 'file', path = '%s'%s); TABLE t", path, c.options)
 		expect(t, c.content, outcome(t, script), c.want)
 	}
+}
+
+func TestInferenceInBucket(t *testing.T) {
+	store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case strings.HasSuffix(r.URL.Path, ".csv"):
+			w.Header().Set("ETag", `"a"`)
+			http.ServeContent(w, r, "", time.Unix(1, 0), strings.NewReader("a\n1\n"))
+		case strings.HasPrefix("in/", r.FormValue("prefix")):
+			fmt.Fprint(w, `<ListBucketResult><Contents><Key>in/t.csv</Key><Size>4</Size><ETag>"a"</ETag></Contents>`+
+				"</ListBucketResult>")
+		default:
+			fmt.Fprint(w, "<ListBucketResult/>")
+		}
+	}))
+	defer store.Close()
+	t.Setenv("KEY", "key")
+	script := fmt.Sprintf(`CREATE TABLE t () WITH (connector = 'objects', path = 's3://bucket/in/*.csv', follow = true,
+		endpoint = '%s', region = 'here', access_key = 'user', secret_key = 'env:KEY'); TABLE t`, store.URL)
+	expect(t, script, outcome(t, script), "(a bigint)")
 }
 
 func TestPaths(t *testing.T) {
