@@ -18,6 +18,8 @@ import (
 // Invariant: a change is counted if and only if the snapshot does not see its transaction. Nothing in the stream tells
 // which range would have a row, so there is only one range, also in a reread. A cursor holds it, and the stream rests
 // until all its rows are emitted. If the session ends before that, a new round counts from zero.
+//
+// TODO: the slot retains WAL while the stream rests. Changes could pass if the counts might be negative for a while.
 
 const (
 	firstPortion = 16

@@ -90,8 +90,8 @@ func (r *reader) warnOfSettings() {
 func (r *reader) warnOfPartitions() {
 	for _, b := range r.bindings {
 		if t := b.table; t.Kind == 'p' && (b.isBag || len(t.Key) == 0 || t.Identity == 'i') {
-			r.site.Log.Warn("a new partition does not inherit the replica identity, and its updates may fail while the "+
-				"table is published; set it when you create one", "table", t.SQL)
+			r.site.Log.Warn("a new partition does not inherit the replica identity, and its updates may fail "+
+				"while the table is published; set it when you create one", "table", t.SQL)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func (r *rows) count(
 	}
 	switch {
 	case copies < 0:
-		r.rt.LeaveOut("unknown_rows", 1, "the database has deleted a row that it has never sent; run the command reread")
+		r.rt.LeaveOut("unknown_rows", 1, "the database has deleted a row that the flow lacks; run the command reread")
 		return nil
 	case copies == 0:
 		return r.remove(key, hash, at, out)

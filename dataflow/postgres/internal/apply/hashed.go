@@ -114,7 +114,8 @@ const atPlace = "t.ctid = s.place AND t.tableoid = s.part"
 
 // places returns a query for the rows with the key of the change s.
 func (p *Plan) places() string {
-	return fmt.Sprintf("SELECT t.tableoid AS part, t.ctid AS place FROM %s t WHERE %s", p.Table.SQL, p.hasHashedKey("s"))
+	return fmt.Sprintf("SELECT t.tableoid AS part, t.ctid AS place FROM %s t WHERE %s",
+		p.Table.SQL, p.hasHashedKey("s"))
 }
 
 // deleteSome returns the statement that deletes those rows of each change which OFFSET and LIMIT select.
@@ -143,8 +144,8 @@ func (p *Plan) planBagChanges(slot int) {
 	last := fmt.Sprintf(lastCounts, p.stage, p.identityOf(p.stagedKeyIn("")))
 	p.delete = p.deleteSome(last,
 		"OFFSET CASE WHEN s.added IS NULL THEN s.copies END LIMIT CASE WHEN s.added > 0 THEN 0 ELSE -s.added END")
-	p.upsert = p.insertFrom(fmt.Sprintf("%s s, generate_series(1, coalesce(added, copies - (SELECT count(*) FROM (%s) f)))",
-		last, p.places())) + " WHERE NOT deletes"
+	missing := "coalesce(added, copies - (SELECT count(*) FROM (" + p.places() + ") f))"
+	p.upsert = p.insertFrom(last) + " s, generate_series(1, " + missing + ") WHERE NOT deletes"
 }
 
 // byIndex keeps the statements for hashed keys from scanning the table for each change, as they would if its statistics
@@ -153,7 +154,7 @@ func (p *Plan) byIndex(statements string) string {
 	if !p.isHashed() {
 		return statements
 	}
-	const set = "SET LOCAL enable_seqscan = %[1]s; SET LOCAL enable_bitmapscan = %[1]s; SET LOCAL enable_hashjoin = %[1]s; " +
-		"SET LOCAL enable_mergejoin = %[1]s; SET LOCAL jit = %[1]s"
+	const set = "SET LOCAL enable_seqscan = %[1]s; SET LOCAL enable_bitmapscan = %[1]s; " +
+		"SET LOCAL enable_hashjoin = %[1]s; SET LOCAL enable_mergejoin = %[1]s; SET LOCAL jit = %[1]s"
 	return fmt.Sprintf(set, "off") + ";" + statements + ";" + fmt.Sprintf(set, "DEFAULT")
 }

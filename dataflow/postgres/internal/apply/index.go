@@ -53,12 +53,12 @@ func (p *Plan) CheckIndex(mayCreate bool) error {
 	if p.index.definition == "" || mayCreate && p.index.isOwner {
 		return nil
 	}
-	return operator.Permanent(fmt.Errorf("table %s has no index that finds the rows of the query; as its owner, run: %s",
+	return operator.Permanent(fmt.Errorf("table %s has no index that finds the query's rows; as its owner, run: %s",
 		p.Table.SQL, schema.Briefly("CREATE INDEX "+p.index.definition)))
 }
 
-// CreateIndex creates the index for hashed keys if the table lacks it, and drops those for earlier keys unless the table
-// is busy. The connection must not be in a transaction.
+// CreateIndex creates the index for hashed keys if the table lacks it, and drops those for earlier keys unless the
+// table is busy. The connection must not be in a transaction.
 func (p *Plan) CreateIndex(ctx context.Context, conn *pgx.Conn, mayCreate bool) error {
 	if err := p.CheckIndex(mayCreate); err != nil || p.index.definition == "" {
 		return err
@@ -72,10 +72,11 @@ func (p *Plan) CreateIndex(ctx context.Context, conn *pgx.Conn, mayCreate bool) 
 	if err := briefly("CREATE INDEX IF NOT EXISTS " + p.index.definition); err != nil || p.index.outdated == nil {
 		return err
 	}
-	if err := briefly("DROP INDEX IF EXISTS " + strings.Join(p.index.outdated, ", ")); catalog.SQLState(err) != "55P03" {
-		return err
+	err := briefly("DROP INDEX IF EXISTS " + strings.Join(p.index.outdated, ", "))
+	if catalog.SQLState(err) == "55P03" {
+		return nil
 	}
-	return nil
+	return err
 }
 
 // Warnings returns the weaknesses of a table with hashed keys, with their remedies.
@@ -88,10 +89,11 @@ func (p *Plan) Warnings() (all []string) {
 			"rows; cast one of them to text", schema.List(p.columns[:p.keys]), p.Table.SQL))
 	}
 	for _, k := range p.key {
-		rounds := k.is(pgtype.DateOID, pgtype.Float4OID) || k.Modifier >= 0 && !k.is(pgtype.VarcharOID, pgtype.BPCharOID)
+		rounds := k.is(pgtype.DateOID, pgtype.Float4OID) ||
+			k.Modifier >= 0 && !k.is(pgtype.VarcharOID, pgtype.BPCharOID)
 		if k.Type == k.Base && k.isCoarse() && (rounds || k.isFromText() && k.keepsSpelling() && !p.Layout.IsBag) {
-			all = append(all, fmt.Sprintf("column %s of table %s is %s and gets %s, so different rows of the query may "+
-				"become one; cast it in the query", k.SQL, p.Table.SQL, k.TypeSQL, k.flowType))
+			all = append(all, fmt.Sprintf("column %s of table %s is %s and gets %s, so different rows of the "+
+				"query may become one; cast it in the query", k.SQL, p.Table.SQL, k.TypeSQL, k.flowType))
 		}
 	}
 	return all

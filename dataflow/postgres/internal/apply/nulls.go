@@ -18,7 +18,8 @@ import (
 
 // hasNullPatterns reports whether keys may have NULLs that need their own statements.
 func (p *Plan) hasNullPatterns() bool {
-	return p.Layout.HasNulls && !p.isHashed() && slices.ContainsFunc(p.key, func(k keyColumn) bool { return !k.NotNull })
+	return p.Layout.HasNulls && !p.isHashed() &&
+		slices.ContainsFunc(p.key, func(k keyColumn) bool { return !k.NotNull })
 }
 
 // noteNulls adds the statements for the pattern of a record's key, unless the transaction has them.
@@ -66,13 +67,14 @@ func (x *Transaction) upserts(p *Plan) string {
 	return p.byIndex(all)
 }
 
-// upsertWithNulls returns the statement for the upserts of the plan's pattern. It updates some columns of existing rows.
+// upsertWithNulls returns the statement for the upserts of the plan's pattern. Updated lists columns.
 func (p *Plan) upsertWithNulls(changes string, updated []int) string {
 	var pattern []string
 	for i := range p.key {
 		pattern = append(pattern, fmt.Sprintf("num_nulls(c%d) = %d", i, p.nulls>>i&1))
 	}
-	with := fmt.Sprintf("WITH s AS (SELECT * FROM %s l WHERE NOT deletes AND %s)", changes, strings.Join(pattern, " AND "))
+	with := fmt.Sprintf("WITH s AS (SELECT * FROM %s l WHERE NOT deletes AND %s)",
+		changes, strings.Join(pattern, " AND "))
 	return with + p.withUpdate(updated, p.hasKey("s")) + p.insertFrom("s") +
 		fmt.Sprintf(" WHERE NOT EXISTS (SELECT FROM %s t WHERE %s)", p.Table.SQL, p.hasKey("s"))
 }

@@ -138,8 +138,9 @@ func (x *Transaction) writeInBulk(ctx context.Context, writes []Write) error {
 		if w.Plan.keys == 0 {
 			continue
 		}
-		x.deletes = w.Plan.Layout.IsBag || w.Plan.isHashed() && w.IsFill // an upsert may leave fewer copies
-		if !w.Plan.hasStage {                                            // each CREATE would fire event triggers, and may be logged
+		// An upsert, too, may leave fewer copies of a row.
+		x.deletes = w.Plan.Layout.IsBag || w.Plan.isHashed() && w.IsFill
+		if !w.Plan.hasStage { // each CREATE would fire event triggers, and may be logged
 			x.queue(w.Plan.create)
 			w.Plan.hasStage = true
 		}

@@ -143,8 +143,8 @@ func Lacking(conn *pgx.Conn, table string, statements []string) error {
 		conn.Config().User, table, strings.Join(statements, "; ")))
 }
 
-// LockCreation precedes statements that create something. Without it, one of two flows that start together would fail in
-// spite of IF NOT EXISTS.
+// LockCreation precedes statements that create something. Without it, one of two flows that start together would fail
+// in spite of IF NOT EXISTS.
 const LockCreation = "SELECT pg_advisory_xact_lock(hashtext('flyball_targets')); "
 
 // Briefly joins statements for users that lock a table. They give up if it is busy, because all other statements on

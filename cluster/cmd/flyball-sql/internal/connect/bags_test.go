@@ -35,8 +35,8 @@ func TestBagSource(t *testing.T) {
 		"copy": "SELECT a, b, x FROM log", "top": "SELECT a FROM log ORDER BY a LIMIT 30",
 	}
 	start := func(label string) error {
-		return s.start("CREATE TABLE log (b text, a int, x numeric NOT NULL) " + inSite + ", reread = '" + label + "');" +
-			results(queries))
+		return s.start("CREATE TABLE log (b text, a int, x numeric NOT NULL) " + inSite +
+			", reread = '" + label + "');" + results(queries))
 	}
 	s.follow(start("a"), "has no key", "log_2 REPLICA IDENTITY FULL")
 	s.equal(s.sql("SELECT count(*) FROM pg_publication"), "0")

@@ -107,11 +107,14 @@ func TestDerivedTargets(t *testing.T) {
 	s.awaitResults(queries)
 }
 
-// TestChangesScanNothing counts the rows that the server reads for some changes of large targets.
-func TestChangesScanNothing(t *testing.T) {
+// TestTargetsAreNotScanned counts the rows that the server reads for some changes of large targets.
+func TestTargetsAreNotScanned(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	s := newSite(t, itemTable+`INSERT INTO items (id, x) SELECT i, i FROM generate_series(100, 5000) i`)
-	queries := map[string]string{"bag": "SELECT a FROM items", "keyed": "SELECT a, x, count(*) FROM items GROUP BY 1, 2"}
+	queries := map[string]string{
+		"bag": "SELECT a FROM items", "keyed": "SELECT a, x, count(*) FROM items GROUP BY 1, 2",
+	}
 	script := itemSource + results(queries) + "CREATE TABLE nulls " + inSite + ", key = 'a, x') AS TABLE keyed"
 	queries["nulls"] = queries["keyed"]
 	s.must(s.start(script))
@@ -137,7 +140,8 @@ func TestCreatedTargets(t *testing.T) {
 	script := func(create string) string {
 		return itemSource + fmt.Sprintf(`CREATE TABLE copy (id bigint PRIMARY KEY, x numeric(5,2)) %s);
 			INSERT INTO copy SELECT id, x FROM items;
-			CREATE TABLE totals %[1]s, table = '"S".totals', others = 'delete', create = '%s') AS %s`, inSite, create, query)
+			CREATE TABLE totals %[1]s, table = '"S".totals', others = 'delete', create = '%s') AS %s`,
+			inSite, create, query)
 	}
 	queries := map[string]string{`"S".totals`: query, "copy": "SELECT id, x::numeric(5,2) FROM items"}
 	s.refuses(s.start(script("index")), "does not exist")
@@ -162,7 +166,8 @@ func TestCreatedTargets(t *testing.T) {
 // follow runs the statements at the end of an error that has some words.
 func (s site) follow(err error, words ...string) {
 	s.Helper()
-	if s.refuses(err, append(words, "run: ")...); s.Failed() {
+	s.refuses(err, append(words, "run: ")...)
+	if s.Failed() {
 		s.FailNow()
 	}
 	_, statements, _ := strings.Cut(err.Error(), "run: ")
@@ -176,8 +181,9 @@ func TestTargetTypes(t *testing.T) {
 	const table = `CREATE TYPE "Mood" AS ENUM ('b', 'a'); CREATE TABLE t (id int, m "Mood", c citext, j json, js json[],
 		p point, f float8, i interval, ch char(3), ip inet, at timestamptz, doc jsonb)`
 	s := newSite(t, "CREATE EXTENSION citext;"+table+`; ALTER TABLE t REPLICA IDENTITY FULL;
-		INSERT INTO t SELECT i, 'a', 'Bob', '{"a":  1}', '{1,2}', '(1,2)', (ARRAY['NaN', 'inf', '-0'])[i % 3 + 1]::float8,
-			'1 day', 'a', '::1', now(), '[1, 1, 1.0]' FROM generate_series(1, 12) i;
+		INSERT INTO t SELECT i, 'a', 'Bob', '{"a":  1}', '{1,2}', '(1,2)',
+			(ARRAY['NaN', 'inf', '-0'])[i % 3 + 1]::float8, '1 day', 'a', '::1', now(), '[1, 1, 1.0]'
+			FROM generate_series(1, 12) i;
 		INSERT INTO t (id) VALUES (20), (20)`)
 	s.add("pooled", pgserver.StartPooler(t, s.db).URL)
 	s.add("password", pgserver.Password)
@@ -192,7 +198,8 @@ func TestTargetTypes(t *testing.T) {
 	s.must(s.start("CREATE TYPE point; CREATE TYPE inet;" + table + inSite + ");" +
 		strings.ReplaceAll(results(queries), "/url", "/pooled', password = '@$DIR/password")))
 	for _, change := range []string{
-		"", `UPDATE t SET c = 'bob', i = '24 h', j = '{"a": 1}' WHERE id < 5`, "DELETE FROM t WHERE id % 2 = 0 OR f = 'NaN'",
+		"", `UPDATE t SET c = 'bob', i = '24 h', j = '{"a": 1}' WHERE id < 5`,
+		"DELETE FROM t WHERE id % 2 = 0 OR f = 'NaN'",
 	} {
 		s.sql(change)
 		s.awaitResults(queries)
@@ -203,7 +210,8 @@ func TestTargetTypes(t *testing.T) {
 func TestBagWithRefusedRows(t *testing.T) {
 	long.Only(t)
 	s := newSite(t, itemTable+`CREATE TABLE bag (a int CHECK (a <> 2));
-		CREATE TABLE hashed (LIKE bag INCLUDING ALL, n bigint); CREATE TABLE nulls (LIKE hashed INCLUDING ALL, UNIQUE (a))`)
+		CREATE TABLE hashed (LIKE bag INCLUDING ALL, n bigint);
+		CREATE TABLE nulls (LIKE hashed INCLUDING ALL, UNIQUE (a))`)
 	const counts = "SELECT a, count(*) AS n FROM items GROUP BY 1"
 	queries := map[string]string{"bag": "SELECT a FROM items", "hashed": counts, "nulls": counts}
 	s.must(s.start(itemSource + strings.ReplaceAll(results(queries), "others", "on_error = 'drop', others")))
