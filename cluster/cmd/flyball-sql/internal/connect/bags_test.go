@@ -36,7 +36,7 @@ func TestBagSource(t *testing.T) {
 	}
 	start := func(label string) error {
 		return s.start("CREATE TABLE log (b text, a int, x numeric NOT NULL) " + inSite +
-			", reread = '" + label + "');" + results(queries))
+			", reread = '" + label + "');" + sinksOf(queries))
 	}
 	s.follow(start("a"), "has no key", "log_2 REPLICA IDENTITY FULL")
 	s.equal(s.sql("SELECT count(*) FROM pg_publication"), "0")
@@ -72,7 +72,7 @@ func TestChangingKeys(t *testing.T) {
 	const table = "CREATE TABLE docs (id int PRIMARY KEY, n int, body text)"
 	s := newSite(t, table+"; INSERT INTO docs SELECT id, 0, "+largeText+" FROM generate_series(1, 3) id")
 	queries := map[string]string{"copy": "TABLE docs", "total": "SELECT sum(length(body)) FROM docs"}
-	s.must(s.start(table + inSite + ", fixed_keys = false);" + results(queries)))
+	s.must(s.start(table + inSite + ", fixed_keys = false);" + sinksOf(queries)))
 	s.awaitResults(queries)
 	version := s.sql("SELECT xmin FROM total")
 	s.sql("UPDATE docs SET id = -id WHERE id < 3; UPDATE docs SET n = 1; UPDATE docs SET id = 2 WHERE id = -1")

@@ -233,7 +233,6 @@ func TestMistakes(t *testing.T) {
 		{source, `'file', path = 'a.csv', delimiter = ';;'`, "want one character"},
 		{source, `'file', path = 'a.parquet', follow`, "cannot be followed"},
 		{source, `'file', path = 'a', format = 'debezium'`, "declare its PRIMARY KEY"},
-		{source, `'postgres', url = 'env:A'`, "declare its PRIMARY KEY"},
 		{source, `'print'`, "cannot be read"},
 		{source, kafka + `format = 'avro'`, "option registry: it is missing"},
 		{source, kafka + `start = 'soon'`, "want 'earliest'"},

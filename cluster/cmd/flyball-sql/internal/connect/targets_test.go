@@ -45,8 +45,8 @@ func (s site) awaitResults(queries map[string]string) {
 	s.await(func() string { return s.sql(strings.Join(differences, "")) })
 }
 
-// results returns the statements that keep queries in tables.
-func results(queries map[string]string) (script string) {
+// sinksOf returns the statements that keep queries in tables.
+func sinksOf(queries map[string]string) (script string) {
 	for table, query := range queries {
 		script += fmt.Sprintf("CREATE TABLE %s %s, others = 'delete') AS %s;", table, inSite, query)
 	}
@@ -90,7 +90,7 @@ func TestDerivedTargets(t *testing.T) {
 		"single":       `SELECT count(*), max(a) FROM items`,
 		"twice":        `SELECT a, count(*) AS n FROM items GROUP BY 1`,
 	}
-	s.must(s.start(itemSource + results(queries)))
+	s.must(s.start(itemSource + sinksOf(queries)))
 	for _, change := range itemChanges {
 		s.sql(change)
 		s.awaitResults(queries)
@@ -100,7 +100,7 @@ func TestDerivedTargets(t *testing.T) {
 	queries["bag"] += " WHERE id > 30"
 	queries["twice"] = `SELECT a, count(*) AS n FROM items GROUP BY a, b`
 	queries["docs"] = `SELECT DISTINCT doc, a FROM items`
-	s.must(s.start(itemSource + results(queries)))
+	s.must(s.start(itemSource + sinksOf(queries)))
 	s.awaitResults(queries)
 	s.equal(s.sql(`SELECT count(*) FROM pg_indexes WHERE tablename IN ('twice', 'indexed')`), "2")
 	s.sql("TRUNCATE items")
@@ -115,7 +115,7 @@ func TestTargetsAreNotScanned(t *testing.T) {
 	queries := map[string]string{
 		"bag": "SELECT a FROM items", "keyed": "SELECT a, x, count(*) FROM items GROUP BY 1, 2",
 	}
-	script := itemSource + results(queries) + "CREATE TABLE nulls " + inSite + ", key = 'a, x') AS TABLE keyed"
+	script := itemSource + sinksOf(queries) + "CREATE TABLE nulls " + inSite + ", key = 'a, x') AS TABLE keyed"
 	queries["nulls"] = queries["keyed"]
 	s.must(s.start(script))
 	s.awaitResults(queries)
@@ -196,7 +196,7 @@ func TestTargetTypes(t *testing.T) {
 		"unhashed": "SELECT js FROM t",
 	}
 	s.must(s.start("CREATE TYPE point; CREATE TYPE inet;" + table + inSite + ");" +
-		strings.ReplaceAll(results(queries), "/url", "/pooled', password = '@$DIR/password")))
+		strings.ReplaceAll(sinksOf(queries), "/url", "/pooled', password = '@$DIR/password")))
 	for _, change := range []string{
 		"", `UPDATE t SET c = 'bob', i = '24 h', j = '{"a": 1}' WHERE id < 5`,
 		"DELETE FROM t WHERE id % 2 = 0 OR f = 'NaN'",
@@ -214,7 +214,7 @@ func TestBagWithRefusedRows(t *testing.T) {
 		CREATE TABLE nulls (LIKE hashed INCLUDING ALL, UNIQUE (a))`)
 	const counts = "SELECT a, count(*) AS n FROM items GROUP BY 1"
 	queries := map[string]string{"bag": "SELECT a FROM items", "hashed": counts, "nulls": counts}
-	s.must(s.start(itemSource + strings.ReplaceAll(results(queries), "others", "on_error = 'drop', others")))
+	s.must(s.start(itemSource + strings.ReplaceAll(sinksOf(queries), "others", "on_error = 'drop', others")))
 	for table, query := range queries {
 		queries[table] = "SELECT * FROM (" + query + ") q WHERE a IS DISTINCT FROM 2"
 	}
