@@ -1,10 +1,6 @@
 package keep
 
-import (
-	"maps"
-
-	"github.com/flyball-stream/flyball/dataflow/remedy"
-)
+import "github.com/flyball-stream/flyball/dataflow/remedy"
 
 // adviseKeep replaces the remedies for scripts, because the user has none to edit.
 func adviseKeep() {
@@ -13,10 +9,6 @@ func adviseKeep() {
 			remedy.Phrases[phrase] = words
 		}
 	}
-	maps.Copy(remedy.Phrases, map[string]string{
-		remedy.DropBad:     "Correct or delete the row",
-		remedy.DropRefused: "; drop the constraint, unique index or trigger that refuses the row",
-	})
 }
 
 // phrases has the command's words by those for scripts.
@@ -28,6 +20,9 @@ var phrases = map[string]string{
 	", or count and drop them with SET on_error = 'drop'": " in the view, or correct the row",
 	"recent(table, interval), windows, or fewer keys":     "-memory with -disk, or a view with fewer rows",
 
+	"The table's option on_error = 'drop' counts and skips such rows": "Correct or delete the row",
+	"; to go on without such rows, give the table the option on_error = 'drop'": "; drop the constraint, unique " +
+		"index or trigger that refuses the row",
 	"The query failed. Fix it and rerun; with -state the script resumes from its last checkpoint.": "The tables keep " +
 		"their rows. Remove the cause, and repeat the command.",
 }
