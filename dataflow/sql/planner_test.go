@@ -58,6 +58,24 @@ func TestPlans(t *testing.T) {
 	}
 }
 
+// TestClockInSubquery checks that a bound from a subquery does not make all rows move with the clock.
+func TestClockInSubquery(t *testing.T) {
+	t.Parallel()
+	for _, query := range []string{
+		"SELECT id FROM t1, (SELECT now() - interval '1 day' AS cutoff) p WHERE to_timestamp(a) > p.cutoff",
+		"WITH p AS (SELECT now() AS cutoff) SELECT id FROM p JOIN t1 ON to_timestamp(a) > p.cutoff",
+		"SELECT id FROM (SELECT id, now() - to_timestamp(a) AS age FROM t1) x WHERE age < interval '1 hour'",
+	} {
+		g, err := newWorld(t).build(drawnSchema + sinkOf("q", query))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if warnings := fmt.Sprint(g.Warnings); strings.Contains(warnings, "at each commit") {
+			t.Errorf("%s: %s", query, warnings)
+		}
+	}
+}
+
 // TestChangeOfPlan changes the planner, and then gives an inlined view a second reader.
 func TestChangeOfPlan(t *testing.T) {
 	script := schema + "CREATE VIEW pairs AS SELECT k, a.v, b.v AS w FROM t a JOIN t b USING (k);" +

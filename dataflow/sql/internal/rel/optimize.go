@@ -103,17 +103,50 @@ func (o *optimizer) isCopied(v *View) bool {
 }
 
 // throughMap divides conditions into those that can precede a Map, and the others. Only columns are substituted, so
-// conditions do not grow.
+// conditions do not grow; and expressions of the clock, because a comparison changes far less often than they do.
 func throughMap(n *Node, cond []*expr.Expr) (below, above []*expr.Expr) {
 	computed := Columns{}
 	for i, c := range n.New {
 		computed[c.Column] = n.Exprs[i].Op != expr.OpColumn
+	}
+	cond = slices.Clone(cond)
+	for i := range cond {
+		cond[i] = withClock(cond[i], n)
 	}
 	above, below = Split(cond, computed.Touch)
 	for i, c := range below {
 		below[i] = Substitute(c, n.New, n.Exprs)
 	}
 	return below, above
+}
+
+// maxWithClock limits the parts of a condition that withClock returns. Nested views could double them at each level.
+const maxWithClock = 500
+
+// withClock replaces the columns in a condition that a Map computes from the clock by their expressions.
+func withClock(cond *expr.Expr, n *Node) *expr.Expr {
+	timed, inputs := Columns{}, ColumnsOf(n.Exprs...)
+	for i, c := range n.New {
+		timed[c.Column] = n.Exprs[i].ReadsClock() && !inputs[c.Column]
+	}
+	if !timed.Touch(cond) {
+		return cond
+	}
+	whole, parts := Substitute(cond, keep(n.New, n.New, timed), keep(n.Exprs, n.New, timed)), 0
+	whole.Walk(func(*expr.Expr) { parts++ })
+	if parts > maxWithClock {
+		return cond
+	}
+	return whole
+}
+
+// graft returns the inner join of a constant node with another. Its conditions read the clock directly.
+func graft(constant, other *Node, cond []*expr.Expr) *Node {
+	if constant.Kind != Map || !constant.ReadsClock() {
+		return constant.Graft(other).Where(cond...)
+	}
+	below, above := throughMap(constant, cond)
+	return constant.On(graft(constant.In[0], other, below)).Where(above...)
 }
 
 func (o *optimizer) pushUnion(n *Node, cond []*expr.Expr) *Node {
@@ -165,7 +198,7 @@ func (o *optimizer) pushJoin(n *Node, cond []*expr.Expr) *Node {
 	j.In = []*Node{o.push(left, toLeft), o.push(right, toRight)}
 	for i, in := range j.In {
 		if n.Join == Inner && isSmall(in) && !j.In[1-i].Has(sharesColumnsWith(in)) {
-			return in.Graft(j.In[1-i]).Where(j.Cond...)
+			return graft(in, j.In[1-i], j.Cond)
 		}
 	}
 	return j.Where(cond...)

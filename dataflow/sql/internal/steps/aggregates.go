@@ -142,6 +142,8 @@ func (a *accumulator) accumulate(c *context, accs []aggregate.Acc, r row.Row, we
 		call := &a.calls[i]
 		switch v := call.argument(a.values); {
 		case v.IsNull():
+		case a.isShortExtreme(call):
+			a.addExtreme(c, call, v, weight)
 		case a.picks(call):
 			if !a.values[call.args[0]].IsNull() {
 				accs[i].Count += weight
@@ -203,6 +205,9 @@ func (a *accumulator) addSorted(c *context, call *call, weight int64) {
 func (a *accumulator) result(c *context, call *call, acc aggregate.Acc) row.Value {
 	if !call.isSorted {
 		return call.result(acc)
+	}
+	if a.isShortExtreme(call) {
+		return a.extreme(c, call)
 	}
 	if a.picks(call) {
 		first := a.sorted.tree.rank(c, call.prefix)

@@ -37,6 +37,8 @@ func hasRetractions(b operator.Batch) bool {
 	switch b := b.(type) {
 	case *operator.Records[Change]:
 		return slices.ContainsFunc(b.Values, func(c Change) bool { return c.Weight < 0 })
+	case *operator.Records[dataflow.Update[row.Row, int64]]:
+		return slices.ContainsFunc(b.Values, func(u dataflow.Update[row.Row, int64]) bool { return u.After < u.Before })
 	case *operator.Records[Update]:
 		return slices.ContainsFunc(b.Values, func(u Update) bool { return u.Kind != dataflow.Inserted })
 	}
