@@ -348,6 +348,12 @@ measure/sql: ## Compare Nexmark in SQL with Go flows and Flink SQL, in out/sql.m
 	@mkdir -p out
 	$(call program,sql) $(FLAGS) | tee out/sql.md
 
+measure/views: ## Compare the first load of flyball-sql keep with REFRESH MATERIALIZED VIEW, in out/views (2 minutes)
+	go build -C cluster/cmd/flyball-sql -o "$(CURDIR)/bin/" .
+	POSTGRES_PROGRAMS=$${POSTGRES_PROGRAMS:-$$(test/servers/postgres.sh programs "$(SERVERS)/postgres")}; \
+		POSTGRES_URL=$${POSTGRES_URL:-$$(test/servers/postgres.sh start "$(SERVERS)/postgres")}; \
+		export POSTGRES_PROGRAMS POSTGRES_URL; $(call program,views) $(FLAGS)
+
 measure/kafka: ## Compare a flow from Kafka to Kafka with Flink's, in out/kafka.md; needs Java and Maven
 	@mkdir -p out
 	$(BROKER); $(call program,kafka) -brokers "$$KAFKA_BROKERS" $(FLAGS) | tee out/kafka.md

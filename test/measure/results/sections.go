@@ -29,6 +29,7 @@ var sections = []section{
 	{"kafka", 7, target("kafka"), "-rounds 3 -paced 15", "-rounds 1 -warm 2 -backlog 2 -paced 2", "", tables},
 	{"sql", 5, target("sql"), "-format json", "-format json -query q2 -n 30000 -rounds 1 -warm 1", "",
 		columns("query", "SQL / Go", "SQL / Flink")},
+	{"views", 2, target("views"), "-rounds 3", "-rounds 1 -scale 0.02", "views.md", tables},
 	{"flights", 2, "make measure NAME=flights IN=%s", `"$IN"`, "examples/flights/data/flights-sample.csv.gz",
 		"", tables},
 	{"hand", 3, target("hand"), "-pairs 3", "-pairs 1 -scale 0.02", "hand.md",

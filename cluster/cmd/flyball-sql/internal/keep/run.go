@@ -17,6 +17,7 @@ import (
 
 // run adds views to a job, and runs it until ctx ends.
 func (k *keeper) run(ctx context.Context, names []string) error {
+	k.limitGarbage()
 	w := &watcher{keeper: k}
 	if err := k.db.exclusively(ctx, func() error { return w.start(ctx, names) }); err != nil {
 		return err
