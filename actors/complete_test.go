@@ -2,12 +2,14 @@ package actors
 
 import (
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
+	"github.com/flyball-stream/flyball/governor"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 	"github.com/flyball-stream/flyball/test/kit/wait"
 )
@@ -69,6 +71,40 @@ func TestLoadHoldsOnlyItsTables(t *testing.T) {
 			t.Errorf("the target has %v, want its row from before the start", got)
 		}
 	})
+}
+
+// TestLoadWaivesLatency checks the goals of the source's policies, with results that wait and with early ones.
+func TestLoadWaivesLatency(t *testing.T) {
+	t.Parallel()
+	const goal = 100 * time.Millisecond
+	for _, c := range []struct {
+		opts []dataflow.Option
+		want []time.Duration
+	}{
+		{nil, []time.Duration{goal, 0, goal}},
+		{[]dataflow.Option{dataflow.EarlyResults()}, []time.Duration{goal}},
+	} {
+		virtual.Test(t, func(t *testing.T) {
+			var mu sync.Mutex
+			goals, out := map[int][]time.Duration{}, newMirror()
+			cfg := Config{Parallelism: 1, CheckpointInterval: time.Minute, Goals: governor.Goals{Latency: goal}}
+			cfg.Policy = func(c governor.Config) governor.Policy {
+				mu.Lock()
+				defer mu.Unlock()
+				goals[c.Task] = append(goals[c.Task], c.Goals.Latency.Round(goal)) // commits may take a part
+				return governor.New(c)
+			}
+			r := runJob(t, cfg, func(g *dataflow.Graph) {
+				_, rows := newKeyedFile(10, time.Second).read(g)
+				out.publish(rows, "out", c.opts...)
+			})
+			time.Sleep(3 * time.Second)
+			r.end(true)
+			if !slices.Equal(goals[0], c.want) {
+				t.Errorf("the tasks have had the goals %v, want %v for the first", goals, c.want)
+			}
+		})
+	}
 }
 
 // TestLongPublication has more keys than their list has room for, and a sink that needs several timeouts for them.

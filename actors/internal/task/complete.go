@@ -67,6 +67,7 @@ func (t *Task) assessBarrier(b message.Barrier, input message.Completeness, bad 
 func (c *chain) assess(input message.Completeness, bad operator.BadRows) error {
 	head := c.head()
 	head.setCompleteness(input)
+	c.task.regulator.isLoading = head.completeness == message.Loading
 	c.badRows = nil
 	if head.completeness != message.Complete {
 		return nil

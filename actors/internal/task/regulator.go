@@ -9,6 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
 	"github.com/flyball-stream/flyball/governor/estimate"
 )
@@ -17,12 +18,17 @@ import (
 // a decision, and carries the decision out.
 type regulator struct {
 	task        *Task
+	config      governor.Config
 	policy      governor.Policy
 	before      readings
 	census      census
 	observation governor.Observation
 	decision    governor.Decision
 	logged      governor.Reason // in the latest log entry
+
+	// A task whose results are all held back during a load has no latency goal until that ends.
+	mayWaive, isWaived bool
+	isLoading          bool // at the latest barrier
 
 	// Predictions for the latest checkpoint that has begun: before its barrier, and at the barrier.
 	forecast, predicted estimate.Prediction
@@ -65,10 +71,13 @@ func reset(count *int64) (n int64) {
 
 // newRegulator creates the policy of a task with all its channels.
 func newRegulator(t *Task, hops int) *regulator {
-	r := &regulator{task: t, policy: t.env.Policy(governor.Config{
+	r := &regulator{task: t, config: governor.Config{
 		Goals: t.env.Goals, Window: t.env.Window, Batch: operator.BatchSize, Hops: max(1, hops),
 		Task: t.ID.Number, Channels: t.env.Channels, Period: t.env.ControlPeriod,
-	})}
+	}}
+	r.policy = t.env.Policy(r.config)
+	r.isLoading = t.chain.head().hasHeld && !t.move.joins
+	r.mayWaive = t.env.Goals.Latency > 0 && holdsAllResults(t.env.Plan.Graph, t.chain.head().step)
 	r.observation.Outputs = make([]governor.Output, len(t.chain.outputs))
 	r.resizeOutputs()
 	return r
@@ -91,6 +100,7 @@ func (r *regulator) control() {
 	if isDue {
 		r.task.recordState()
 	}
+	r.followLoad()
 	r.policy.Step(&r.observation, &r.decision)
 
 	r.grant()
@@ -112,6 +122,32 @@ func (r *regulator) control() {
 	if r.observation.Records > 0 {
 		r.task.chain.shareCosts()
 	}
+}
+
+// followLoad replaces the policy when a load begins or ends. The small batches and short queues of a latency goal would
+// only delay the first result.
+func (r *regulator) followLoad() {
+	if !r.mayWaive || r.isLoading == r.isWaived {
+		return
+	}
+	config := r.config
+	if r.isLoading {
+		config.Goals.Latency = 0
+	}
+	r.policy, r.isWaived = r.task.env.Policy(config), r.isLoading
+}
+
+// holdsAllResults reports whether each path from a step to an output has a step that waits for the end of a load.
+func holdsAllResults(g *plan.Graph, from *plan.Step) bool {
+	passes := make([]bool, len(g.Steps))
+	for i, s := range g.Steps {
+		isReached := s == from || slices.ContainsFunc(s.Inputs, func(in plan.Input) bool { return passes[in.From] })
+		passes[i] = isReached && !(s.Publishes && s.MayBeIncomplete && !s.IsEarly)
+		if passes[i] && (s.Sink != nil || s.Served != nil) {
+			return false
+		}
+	}
+	return true
 }
 
 // observe fills in the observation of the period that ends now.
