@@ -79,7 +79,8 @@ func TestClockInSubquery(t *testing.T) {
 // TestChangeOfPlan changes the planner, and then gives an inlined view a second reader.
 func TestChangeOfPlan(t *testing.T) {
 	script := schema + "CREATE VIEW pairs AS SELECT k, a.v, b.v AS w FROM t a JOIN t b USING (k);" +
-		keyed("q", "SELECT k, max(v), count(*) FROM pairs GROUP BY k") + keyed("p", "SELECT k, max(v) FROM u GROUP BY k")
+		keyed("q", "SELECT k, max(v), count(*) FROM pairs GROUP BY k") +
+		keyed("p", "SELECT k, max(v) FROM u GROUP BY k")
 	w := started(t, script)
 	w.add("u", "a|9")
 	w.add("t", "1|a|2", "2|a|3")
@@ -119,7 +120,8 @@ func TestLargeKeys(t *testing.T) {
 	}
 	rows := long.Cases(200, 200, 1000)
 	rowOf := func(id int) string {
-		return fmt.Sprint(id, "|", r.IntN(2), "|", r.IntN(100), "|0|", strings.Repeat("x", r.IntN(4)*r.IntN(300)), r.IntN(9))
+		text := strings.Repeat("x", r.IntN(4)*r.IntN(300))
+		return fmt.Sprint(id, "|", r.IntN(2), "|", r.IntN(100), "|0|", text, r.IntN(9))
 	}
 	j.start(script)
 	for round := range 6 {

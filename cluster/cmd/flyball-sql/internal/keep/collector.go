@@ -10,8 +10,8 @@ import (
 // Other flows let garbage grow to four times their state. A job of keep often shares its machine with the database, and
 // most of its state has no pointers, which makes collections cheap. So its heap grows to smallHeap, or by minGrowth.
 const (
-	smallHeap            = 224 << 20
-	minGrowth, maxGrowth = 20, 400 // percent
+	smallHeap            = 256 << 20
+	minGrowth, maxGrowth = 10, 400 // percent
 )
 
 // limitGarbage sets the garbage collector for the rest of the process, unless the user has made a choice.
