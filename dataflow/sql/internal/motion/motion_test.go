@@ -26,6 +26,7 @@ var bounds = []string{
 	"coalesce(nullif(at, at), now()) > at", "at::date > date(current_timestamp - interval '90 days')",
 	"at > current_timestamp(0)", "at < date_bin('15 min', now(), '2001-01-01')", "at > 'now'::text::date",
 	"date_part('epoch', at) * 1000 > 1000 * date_part('epoch', now()) - 86400000",
+	"tstzrange(at, at + interval '1 day') @> now()", "current_date <@ daterange(at::date, NULL)",
 }
 
 // steps are values that change now and then.

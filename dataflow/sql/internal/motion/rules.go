@@ -28,6 +28,10 @@ func ruleOf(e *expr.Expr, zone *time.Location) rule {
 		return rule{apply: chooseFirst}
 	case "least", "greatest":
 		return rule{apply: chooseExtreme}
+	case "@>":
+		return containment(e, 0)
+	case "<@":
+		return containment(e, 1)
 	case opSeriesEnd:
 		return seriesRule(e, zone)
 	}
@@ -94,6 +98,23 @@ func orderStays(a, b course) float64 {
 		span = min(span, closes(a.speed-b.speed, 0))
 	}
 	return max(span, closes(a.trend-b.trend, a.slack+b.slack))
+}
+
+// containment returns the rule for a time within a range, which is the argument on one side.
+func containment(e *expr.Expr, side int) rule {
+	kind := e.Args[1-side].Type.Kind
+	if !kind.IsTime() || e.Args[side].ReadsClock() {
+		return rule{}
+	}
+	return rule{stops: true, apply: func(v row.Value, args []course) course {
+		r, _ := row.ParseRange(args[side].value.S, kind, nil) // NULL has no bounds
+		point := args[1-side]
+		span := min(orderStays(point, steady(r.Lower.Value)), orderStays(point, steady(r.Upper.Value)))
+		if point.slack == forever { // it may become NULL
+			span = min(span, point.span)
+		}
+		return still(v, span)
+	}}
 }
 
 // chosen returns the course of a value that is an argument's for some time.
