@@ -19,7 +19,8 @@ var typedQueries = []string{
 	"SELECT id, e FROM t ORDER BY e, es DESC, id LIMIT 3",
 	"SELECT * FROM (SELECT id, rank() OVER (PARTITION BY c ORDER BY e) FROM t) WHERE rank <= 2",
 	"SELECT id, greatest(e, 'mid'), (SELECT max(x) FROM unnest(es) x), e = ANY (es) FROM t",
-	"SELECT id, max(e) OVER (PARTITION BY c ORDER BY e, id), rank() OVER (ORDER BY c), lag(j) OVER (ORDER BY id) FROM t",
+	"SELECT id, max(e) OVER (PARTITION BY c ORDER BY e, id), rank() OVER (ORDER BY c), " +
+		"lag(j) OVER (ORDER BY id) FROM t",
 	"SELECT e, lower(c), count(*) FROM t GROUP BY ROLLUP (e, c)",
 	"SELECT id, ARRAY(SELECT e FROM u WHERE u.e >= t.e ORDER BY 1), (SELECT to_json(u) FROM u WHERE u.c = t.c) FROM t",
 	"SELECT (SELECT json_agg(ROW(t, u.e) ORDER BY u.c) FROM u WHERE u.e < t.e) FROM t",
@@ -40,7 +41,8 @@ var typedQueries = []string{
 	"SELECT array_to_json(array_agg(x)), json_agg(x.j) FROM (SELECT id, j FROM t ORDER BY id DESC) x",
 	"SELECT row_to_json(x), x IS NULL a, x IS NOT NULL b FROM u LEFT JOIN (SELECT e FROM t) x " +
 		"ON x.e IS NOT DISTINCT FROM u.e",
-	"SELECT to_json(x.*), (x).p FROM u LEFT JOIN LATERAL (SELECT p FROM t WHERE t.c = u.c ORDER BY id LIMIT 1) x ON true",
+	"SELECT to_json(x.*), (x).p FROM u LEFT JOIN LATERAL " +
+		"(SELECT p FROM t WHERE t.c = u.c ORDER BY id LIMIT 1) x ON true",
 	"SELECT count(b), count(a.*) n FROM t b RIGHT JOIN t a ON false",
 	"SELECT m IS NULL, m[2][1] a, m[3][2] b FROM (SELECT array_agg(ARRAY[j::text, p::text] ORDER BY id) m FROM t)",
 	"SELECT corr(id, length(p))::numeric(9, 6), regr_slope(id, length(p))::numeric(9, 6), " +

@@ -66,7 +66,7 @@ const createEnum = "CREATE TYPE enum AS ENUM ('low', 'high', 'a b', '', 'NULL');
 
 // declared returns the types that the tests declare.
 var declared = sync.OnceValue(func() *expr.Types {
-	b := expr.Binder{Script: &fault.Script{Text: createEnum}}
+	b := expr.Binder{Script: &fault.Script{Text: createEnum + "CREATE TYPE cidr;"}}
 	for name := range row.Opaques {
 		b.Script.Text += "CREATE TYPE " + name + ";"
 	}

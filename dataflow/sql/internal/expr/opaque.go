@@ -2,6 +2,7 @@ package expr
 
 import (
 	"fmt"
+	"net/netip"
 	"regexp"
 
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr/builtin"
@@ -32,11 +33,21 @@ var printedForms = map[string]*regexp.Regexp{
 	"hstore":   regexp.MustCompile(`^$`),
 }
 
+// isPrinted reports whether PostgreSQL is known to print a literal of a type as it is written.
+func isPrinted(literal, typeName string) bool {
+	if typeName != "cidr" {
+		return printedForms[typeName] != nil && printedForms[typeName].MatchString(literal)
+	}
+	p, err := netip.ParsePrefix(literal)
+	address, _ := row.Parse(literal, row.Type{Kind: row.Opaque, Def: row.Opaques["inet"]}, nil)
+	return err == nil && p == p.Masked() && row.WithMask(address.S) == literal
+}
+
 // opaqueLiteral returns the conversion of a literal to a type that is not readable. A value must have the text that
 // PostgreSQL would print.
 func opaqueLiteral(to row.Type) builtin.One {
 	return func(c *builtin.Site, v row.Value) row.Value {
-		if form := printedForms[to.Def.Name]; form == nil || !form.MatchString(v.S) {
+		if !isPrinted(v.S, to.Def.Name) {
 			fault.Refuse(c.At, fmt.Sprintf("the literal %.40q of type %v", v.S, to), "read the value from a table")
 		}
 		return row.Value{Kind: row.Opaque, S: v.S}

@@ -48,7 +48,8 @@ func newJudge(t *testing.T) *judge {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { j.conn.Close(context.Background()) })
-	if err := j.conn.Exec(t.Context(), createEnum+"CREATE EXTENSION citext; CREATE EXTENSION ltree").Close(); err != nil {
+	const createTypes = createEnum + "CREATE EXTENSION citext; CREATE EXTENSION ltree"
+	if err := j.conn.Exec(t.Context(), createTypes).Close(); err != nil {
 		t.Fatal(err)
 	}
 	names := map[string]string{"enum": "enum", "citext": "citext", "ltree": "ltree", "record": "record"}

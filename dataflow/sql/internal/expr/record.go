@@ -103,7 +103,8 @@ func (b *Binder) fieldAt(e *Expr, i int) *Expr {
 	t := e.Type.Def.Fields[i].Type
 	site := b.site(e.At, t.Kind)
 	return Custom("field "+strconv.Itoa(i+1), t, e.At, func(args []Eval) Eval {
-		return compileOne(site, func(_ *builtin.Site, v row.Value) row.Value { return row.Row(v.S).At(2*i + 1) }, args[0])
+		field := func(_ *builtin.Site, v row.Value) row.Value { return row.Row(v.S).At(2*i + 1) }
+		return compileOne(site, field, args[0])
 	}, e)
 }
 

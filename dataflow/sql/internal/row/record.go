@@ -18,7 +18,8 @@ func AppendField(b []byte, name string, v Value) []byte { return Append(Append(b
 func (v Value) Fields(yield func(string, Value) bool) {
 	var pair [2]Value
 	for r := Row(v.S); r != ""; {
-		if r = r.Decode(pair[:]); !yield(pair[0].S, pair[1]) {
+		r = r.Decode(pair[:])
+		if !yield(pair[0].S, pair[1]) {
 			return
 		}
 	}

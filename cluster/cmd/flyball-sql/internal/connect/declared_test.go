@@ -34,7 +34,8 @@ func newDeclaredPlace(t *testing.T) (*place, func(...string) string) {
 const inDatabase = ` WITH (connector = 'postgres', url = '@$DIR/url'`
 
 func declaredTypes(labels string) string {
-	return `CREATE TYPE inet; CREATE TYPE tstzrange; CREATE TYPE point; CREATE ` + levelType + `AS ENUM (` + labels + `);`
+	return `CREATE TYPE inet; CREATE TYPE tstzrange; CREATE TYPE point;` +
+		`CREATE ` + levelType + `AS ENUM (` + labels + `);`
 }
 
 func declaredScript(labels string) string {

@@ -84,7 +84,8 @@ func makeRange(c *Site, a []value) value {
 		ends = a[2].S
 	}
 	c.need(slices.Contains([]string{"[)", "[]", "(]", "()"}, ends), "the bounds of a range must be [), [], (] or ()")
-	lower, upper := row.Bound{Value: a[0], IsIncluded: ends[0] == '['}, row.Bound{Value: a[1], IsIncluded: ends[1] == ']'}
+	lower := row.Bound{Value: a[0], IsIncluded: ends[0] == '['}
+	upper := row.Bound{Value: a[1], IsIncluded: ends[1] == ']'}
 	return c.must(row.Range{Lower: lower, Upper: upper}.Value())
 }
 

@@ -56,3 +56,4 @@ CASE WHEN true THEN 'a'::char(3) ELSE 'b'::text END, CASE WHEN true THEN 'a '::t
 greatest('low'::enum, 'high'), 'low'::enum BETWEEN 'low' AND 'high', 'low'::enum < ALL ('{high}'), 'low'::enum IN ('high', 'low'), 'a'::name = 'a'
 'B' COLLATE "C" < 'a', 'a'::text COLLATE ucs_basic, current_setting('TimeZone'), '10.0.0.1'::inet::text, concat('::1'::inet), 1::oid = 1
 jsonb_extract_path_text('{"a":{"b":1}}', VARIADIC ARRAY['a'::text, 'b']), (date '2024-01-01', date '2024-02-01') OVERLAPS (date '2024-01-31', interval '1 day')
+inet '10.1.2.3' << cidr '10.0.0.0/8', (cidr '1.2.3.4/32')::inet, (cidr 'fc00::/7')::text, inet '::1' = cidr '::1/128'
