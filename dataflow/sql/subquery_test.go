@@ -117,7 +117,8 @@ func TestFunctionsAreRefusedAtTheirCalls(t *testing.T) {
 }
 
 func TestOverloadOfBuiltin(t *testing.T) {
-	w := started(t, schema+`CREATE FUNCTION public.round(x float8, n int) RETURNS numeric RETURN -round(x::numeric, n);`+
+	w := started(t, schema+`CREATE FUNCTION public.round(x float8, n int) RETURNS numeric
+		RETURN -round(x::numeric, n);`+
 		sinkOf("q", "SELECT round(f, 1) a, round(n, 1) b, public.round(n, 1) c FROM t"))
 	w.add("t", "1|a|0|0.26|0.26")
 	w.expect("q", "-0.3|0.3|-0.3")

@@ -165,7 +165,8 @@ func (d *domain) pushJoin(n *rel.Node) (_ *rel.Node, columns []*expr.Expr) {
 		if !takes[i] {
 			continue
 		}
-		if inputs[i], last = d.push(in); columns == nil {
+		inputs[i], last = d.push(in)
+		if columns == nil {
 			columns = last
 		} else {
 			same = append(same, d.equal(columns, last)...)

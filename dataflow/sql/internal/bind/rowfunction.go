@@ -37,9 +37,12 @@ func (b *block) function(r *ast.RangeFunction, before scope) item {
 	var q rel.Query
 	if len(calls) > 1 || b.isBuiltinSet(calls[0]) {
 		q = inner.setsInFrom(calls, r.Ordinality)
-	} else if q = inner.callInFrom(calls[0]); r.Ordinality {
-		n := b.top(nil, b.orderOf(q, "WITH ORDINALITY", at), allRows, at).On(q.Node)
-		q.Node, q.Exprs = n, slices.Concat(q.Exprs, n.New)
+	} else {
+		q = inner.callInFrom(calls[0])
+		if r.Ordinality {
+			n := b.top(nil, b.orderOf(q, "WITH ORDINALITY", at), allRows, at).On(q.Node)
+			q.Node, q.Exprs = n, slices.Concat(q.Exprs, n.New)
+		}
 	}
 	q.Names = apply(q.Names, func(column string) string { return cmp.Or(column, r.Alias.GetAliasname(), name) })
 	if r.Ordinality {
