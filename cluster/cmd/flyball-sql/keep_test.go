@@ -218,18 +218,22 @@ func TestKeepRefuses(t *testing.T) {
 		CREATE VIEW mine AS SELECT id FROM orders WHERE city = current_user; CREATE VIEW nested AS TABLE mine;
 		CREATE FUNCTION tenant() RETURNS text LANGUAGE sql AS $$SELECT current_setting('app.tenant')$$;
 		CREATE VIEW ours AS SELECT id FROM orders WHERE city = tenant();
+		CREATE TABLE parts (id int) PARTITION BY LIST (id); ALTER TABLE parts REPLICA IDENTITY FULL;
+		CREATE VIEW parted AS TABLE parts;
 		CREATE VIEW lucky AS SELECT id, random() FROM orders`)
 	before := a.answer(objectsSQL)
-	out := a.run(0, a.keep("-check"), "good: yes", "1 of 8", "-suffix", "secrets has row security", "random",
+	out := a.run(0, a.keep("-check"), "good: yes", "1 of 9", "-suffix", "secrets has row security", "random",
 		"nested: no\n    its rows depend on the reader: view mine uses current_user", "function tenant uses")
 	a.run(3, a.keep("-check lines"))
+	a.run(1, a.keep("parted"), "each new partition")
 	a.run(1, a.keep("good lines"), "REPLICA IDENTITY FULL")
 	a.run(1, a.keep("good orders"), "no view orders")
 	a.run(2, a.keep("good -disk 1GiB"), "-memory")
 	a.want(objectsSQL, before)
 
 	a.do(strings.TrimPrefix(regexp.MustCompile(`run: .*FULL.*`).FindString(out), "run: "))
-	a.run(0, a.keep("-check -suffix _now lines revenue"))
+	a.do("ALTER TABLE parts ADD PRIMARY KEY (id)")
+	a.run(0, a.keep("-check -suffix _now lines parted revenue"))
 }
 
 func TestKeepNeedsLogicalWAL(t *testing.T) {

@@ -36,6 +36,11 @@ func (k *keeper) examine(ctx context.Context, jobs []*job, j *job, v *view) erro
 	if err := k.db.checkReaders(ctx, c); err != nil {
 		return err
 	}
+	if j.Publication == "" {
+		if err := k.db.checkPartitions(ctx, c); err != nil {
+			return err
+		}
+	}
 	now := *v
 	now.input, now.Problem, now.IsClosed = v.Source, "", false
 	if err := k.db.describe(ctx, c, &now); err != nil {
@@ -94,6 +99,19 @@ func (d *database) checkReaders(ctx context.Context, c *imports.Closure) error {
 			"command run, to a table with policies of your own", errOfReader, table))
 	}
 	return errors.Join(append(errs, err)...)
+}
+
+// checkPartitions refuses to publish a table whose future partitions would have no replica identity. They inherit a
+// primary key, but not REPLICA IDENTITY.
+func (d *database) checkPartitions(ctx context.Context, c *imports.Closure) error {
+	const query = `SELECT oid::regclass::text FROM pg_class WHERE oid = ANY ($1) AND relkind = 'p'
+		AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = oid AND indisprimary AND indimmediate) ORDER BY 1`
+	keyless, err := d.texts(ctx, query, relationsOf(c))
+	for _, table := range keyless {
+		err = errors.Join(err, fmt.Errorf("publishing table %s would make updates fail in each new partition; give "+
+			"it a primary key that is not deferrable, or pass a -publication of your own", table))
+	}
+	return err
 }
 
 func relationsOf(c *imports.Closure) (oids []uint32) {
