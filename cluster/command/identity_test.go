@@ -23,11 +23,13 @@ func TestIdentity(t *testing.T) {
 		"added parameter": {of("", &first{"a"}), of("", &second{5, "a"}), true},
 		"same name":       {of("x", &first{"a"}), of("x", &first{"b"}), true},
 		"other name":      {of("x", &first{"a"}), of("y", &first{"a"}), false},
-		"moved script":    {of("", &scriptParams{File: "1/a.sql", Text: "A"}), of("", &scriptParams{"2/a.sql", "A"}), true},
-		"other script":    {of("", &scriptParams{File: "a.sql", Text: "A"}), of("", &scriptParams{"a.sql", "B"}), false},
+		"moved script":    {of("", scriptOf("1/a.sql", "A")), of("", scriptOf("2/a.sql", "A")), true},
+		"other script":    {of("", scriptOf("a.sql", "A")), of("", scriptOf("a.sql", "B")), false},
 	} {
 		if (c.a == c.b) != c.isSame {
 			t.Errorf("%s: got %v and %v", name, c.a, c.b)
 		}
 	}
 }
+
+func scriptOf(file, text string) *scriptParams { return &scriptParams{File: file, Text: text} }
