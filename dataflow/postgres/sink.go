@@ -124,7 +124,7 @@ func (s *sink) planTable(ctx context.Context, conn *pgx.Conn) (*apply.Encoder, *
 		return nil, nil, err
 	}
 	if l := &encoder.Layout; s.key != nil {
-		l.HasNulls, l.IsDerived, l.IsBag = s.fields != nil, s.dynamic.IsKeyDerived, s.dynamic.IsBag
+		l.HasNulls, l.IsDerived, l.IsBag = s.dynamic.HasNullableKey(), s.dynamic.IsKeyDerived, s.dynamic.IsBag
 	}
 	plan, err := apply.NewPlan(ctx, conn, encoder.Layout, 0)
 	if err != nil {

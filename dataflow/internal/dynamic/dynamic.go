@@ -37,6 +37,11 @@ type Table struct {
 	KeysChange bool
 }
 
+// HasNullableKey reports whether the key of a sink may have a NULL.
+func (t *Table) HasNullableKey() bool {
+	return t.IsKeyDerived || slices.ContainsFunc(t.Key, func(i int) bool { return !t.Columns[i].NotNull })
+}
+
 // A Column is a column of a [Table].
 type Column struct {
 	Name, Type string

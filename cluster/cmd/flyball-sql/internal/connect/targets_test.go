@@ -107,6 +107,15 @@ func TestDerivedTargets(t *testing.T) {
 	s.awaitResults(queries)
 }
 
+// TestPrimaryKeyLeavesNulls checks that a sink deletes no row whose key it could never write.
+func TestPrimaryKeyLeavesNulls(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, itemTable+"CREATE TABLE ids (id int UNIQUE, a int); INSERT INTO ids VALUES (NULL, 1), (-1, 1)")
+	s.must(s.start(itemSource + "CREATE TABLE ids (id int PRIMARY KEY, a int)" + inSite + `, others = 'delete');
+		INSERT INTO ids SELECT id, a FROM items`))
+	s.awaitResults(map[string]string{"ids": "SELECT id, a FROM items UNION ALL SELECT NULL, 1"})
+}
+
 // TestTargetsAreNotScanned counts the rows that the server reads for some changes of large targets.
 func TestTargetsAreNotScanned(t *testing.T) {
 	long.Only(t)
