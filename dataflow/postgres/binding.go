@@ -159,12 +159,15 @@ func isInteger(c schema.Column) bool {
 func (b *binding) shape(p *catalog.Publication) position.Shape {
 	s := position.Shape{
 		OID: b.table.OID, Member: p.Members[b.table.OID].Entry, Files: map[uint32]uint32{}, IsKept: b.keepsRows,
-		Toasts: map[uint32]uint32{}, Listed: p.Members[b.table.OID].Columns,
+		Toasts: map[uint32]uint32{}, Links: map[uint32]int64{}, Listed: p.Members[b.table.OID].Columns,
 	}
 	for _, l := range b.table.Leaves {
 		s.Files[l.OID] = l.File
 		if l.IsNative {
 			s.Natives = append(s.Natives, l.OID)
+		}
+		if l.Link != 0 {
+			s.Links[l.OID] = l.Link
 		}
 		if l.Toast != 0 {
 			s.Toasts[l.OID] = l.Toast

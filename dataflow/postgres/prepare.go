@@ -101,8 +101,9 @@ func (r *reader) warnOfIdleSlots() error {
 	slots, err := catalog.IdleSlots(r.session.ctx, r.session.conn, rival.SlotName.String())
 	for _, s := range slots {
 		if s.Name != r.slot && !rival.IsSlotOf(s.Name, r.site.State) {
-			r.site.Log.Warn("the slot of another flow retains WAL, and nothing reads it; each flow logs its slot at "+
-				"its start. If that flow's state is gone, run: "+dropStatement(s.Name), "retained", s.Retained)
+			r.site.Log.Warn("the slot of another flow retains WAL, and nothing reads it. A stopped flow or job "+
+				"needs its slot to resume, and has logged the name at its start. Only if it is gone for good, "+
+				"run: "+dropStatement(s.Name), "retained", s.Retained)
 		}
 	}
 	return err

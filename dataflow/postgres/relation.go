@@ -38,6 +38,7 @@ func (r *reader) describe(message []byte) error {
 	rel := &relation{name: m.Namespace + "." + m.RelationName, width: len(m.Columns)}
 	_, isKnown := r.stream.relations[m.RelationID]
 	r.stream.relations[m.RelationID] = rel
+	r.stream.described = m.RelationID
 	for _, b := range r.bindings {
 		if b.table.OID != m.RelationID {
 			continue
@@ -119,6 +120,12 @@ func (r *reader) applyChange(kind byte, isFirst bool) error {
 	}
 
 	for _, l := range rel.layouts { // a request may fail, so it comes before the step's first record
+		if err := r.checkOrigin(l.binding); err != nil {
+			return err
+		}
+		if err := r.checkBeforeMark(l.binding, kind); err != nil {
+			return err
+		}
 		if err := r.meetSnapshot(l); err != nil {
 			return err
 		}

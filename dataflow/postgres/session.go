@@ -56,7 +56,7 @@ func (c *session) open(dialer *client.Dialer) (err error) {
 func (c *session) openStream(config *pgx.ConnConfig) (err error) {
 	c.stream, err = wal.Connect(c.ctx, &config.Config)
 	if catalog.SQLState(err) == "42501" {
-		return fmt.Errorf("user %s may not use replication; run: %s", c.server.User, c.server.ReplicationGrant())
+		return c.server.RefuseUser()
 	}
 	if strings.HasPrefix(catalog.SQLState(err), "28") && c.server.IsRDS() {
 		return fmt.Errorf("%w; with IAM, replication needs rds.iam_auth_for_replication in the parameter group", err)

@@ -106,6 +106,17 @@ func TestRenamedColumn(t *testing.T) {
 	f.awaitRows("items", "SELECT n FROM items")
 }
 
+// Neither a review nor a message in the stream is needed to notice that a partition has lost its rows.
+func TestPartitionOfQuietTable(t *testing.T) {
+	t.Parallel()
+	f := newFeedFlow(t, pgtest.New(t, feedParts))
+	f.opts = append(f.opts, postgres.AutoReread(), postgres.NoReviews())
+	feedTable[int, feedItem](f, "items")
+	f.startConsistent()
+	f.Exec("TRUNCATE low")
+	f.awaitRows("items", "SELECT id, n FROM items")
+}
+
 // A new partition logs only its keys. Its old rows must not pass for rows of NULL.
 func TestPartitionWithoutWholeRows(t *testing.T) {
 	t.Parallel()

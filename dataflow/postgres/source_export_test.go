@@ -29,6 +29,14 @@ func ConstantReviews() dataflow.ReadOption[Event] {
 	})
 }
 
+// NoReviews puts off the periodic reviews beyond the end of any test.
+func NoReviews() dataflow.ReadOption[Event] {
+	return feedOption("NoReviews", func(s *source, _ *plan.SourceSpec) error {
+		s.reviewPeriod = 24 * time.Hour
+		return nil
+	})
+}
+
 // SmallSweeps takes a checkpoint after the sweep of some rows.
 func SmallSweeps(rows int64) dataflow.ReadOption[Event] {
 	return feedOption("SmallSweeps", func(s *source, _ *plan.SourceSpec) error {

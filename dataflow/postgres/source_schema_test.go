@@ -68,7 +68,7 @@ func TestRemediesOfSettingsAndPrivileges(t *testing.T) {
 	f.from.Password = "env:FEED_PASSWORD"
 
 	f.start()
-	f.mend("wal_level = replica")
+	f.mend("wal_level = replica", "may not use replication")
 	server.Stop()
 	server.Start()
 	for _, want := range []string{"REPLICATION", "CREATE POLICY", "GRANT SELECT", "postgres.Publication"} {

@@ -297,7 +297,7 @@ func TestSlotOfDeletedStateIsNamed(t *testing.T) {
 	feedTable[int, feedItem](next, "items")
 	next.startConsistent()
 	next.stop()
-	_, statement, _ := strings.Cut(next.log.String(), "is gone, run: ")
+	_, statement, _ := strings.Cut(next.log.String(), "is gone for good, run: ")
 	statement, _, _ = strings.Cut(statement, `"`)
 	f.Exec(statement)
 	if left := f.Value(feedLeftovers); left != "" {

@@ -11,9 +11,11 @@ import (
 
 // A stream is the state of the replication connection.
 type stream struct {
-	queue     wal.Queue
-	relations map[uint32]*relation
-	change    wal.Change
+	queue      wal.Queue
+	relations  map[uint32]*relation
+	change     wal.Change
+	described  uint32 // the relation that was described just before the current change, or 0
+	partitions partitionWatch
 
 	// The current transaction.
 	isOpen bool
@@ -25,6 +27,7 @@ type stream struct {
 
 func (r *reader) startStream() error {
 	r.stream, r.reviewDue = &stream{relations: map[uint32]*relation{}}, time.Now().Add(r.reviewPeriod)
+	r.stream.partitions = watchPartitions(r.bindings)
 	err := r.resume(&r.stream.queue, r.describe)
 	if err == nil {
 		r.monitor.setStream(r.session.stream, r.at.Timeline, r.firstSerial)
@@ -83,6 +86,9 @@ func (r *reader) fill() error {
 		if err := r.reviewIfDue(); err != nil {
 			return err
 		}
+		if err := r.checkPartitionsIfDue(); err != nil {
+			return err
+		}
 	}
 	sent, err := s.queue.Fill(r.session.stream, r.at.Loading)
 	if err != nil || s.queue.Len() > 0 {
@@ -129,6 +135,7 @@ func (r *reader) begin(message []byte) error {
 	}
 	s := r.stream
 	s.isOpen, s.commit, s.xid, s.time, s.steps = true, position.LSN(m.FinalLSN), m.Xid, m.CommitTime.UTC(), 0
+	s.described = 0 // resume skips changes
 	if r.at.Open != 0 && r.at.Open != s.commit {
 		return lossf("the flow has a part of the transaction at %v, and the next one is at %v", r.at.Open, s.commit)
 	}
@@ -174,5 +181,6 @@ func (r *reader) applySteps(message []byte) (isDone bool, err error) {
 		r.at.Open, r.at.Steps, r.at.Seen = s.commit, step+1, max(r.at.Seen, s.commit+1)
 	}
 	s.steps += 2
+	s.described = 0
 	return true, nil
 }

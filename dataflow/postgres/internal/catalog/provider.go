@@ -45,15 +45,30 @@ func (s *Server) settingRemedy(name string, value any) string {
 		}
 		return step + " " + p.settings + ", and restart the server"
 	}
-	return fmt.Sprintf("on a managed server, change %s in the provider's console; restart any other after you run: "+
-		"ALTER SYSTEM SET %[1]s = %v", name, value)
+	return fmt.Sprintf("change %s and restart the server. If it is managed, use the provider's console; "+
+		"otherwise run: ALTER SYSTEM SET %[1]s = %v", name, value)
+}
+
+// refuseWALLevel returns the error for a server without logical replication. It also names a missing right to use that,
+// which would otherwise show only after the restart.
+func (s *Server) refuseWALLevel() error {
+	err := refuse("the server has wal_level = %s; %s", s.WALLevel, s.settingRemedy("wal_level", "logical"))
+	if s.MayReplicate || len(s.ProviderRoles) > 0 { // providers have their own ways to grant it
+		return err
+	}
+	return refuse("%w\n%w", s.RefuseUser(), err)
+}
+
+// RefuseUser returns the error for a user that may not open replication connections.
+func (s *Server) RefuseUser() error {
+	return fmt.Errorf("user %s may not use replication; run: %s", s.User, s.replicationGrant())
 }
 
 // IsRDS reports whether the server is one of Amazon RDS or Aurora.
 func (s *Server) IsRDS() bool { return slices.Contains(s.ProviderRoles, rdsReplication) }
 
-// ReplicationGrant returns the statement that lets the user open replication connections.
-func (s *Server) ReplicationGrant() string {
+// replicationGrant returns the statement that lets the user open replication connections.
+func (s *Server) replicationGrant() string {
 	if s.IsRDS() {
 		return "GRANT " + rdsReplication + " TO " + s.User
 	}

@@ -24,6 +24,7 @@ type Server struct {
 	OutrunsStandby bool          // it has standbys, and may send a change before they have it
 	MaxSlots       int
 	ProviderRoles  []string // the providerRoles that exist
+	MayReplicate   bool     // the user is a superuser or has the attribute REPLICATION
 }
 
 const describeServer = `
@@ -35,7 +36,8 @@ SELECT current_setting('server_version_num')::int / 10000, quote_ident(current_u
 	coalesce(current_setting('synchronized_standby_slots', true), '') = ''
 		AND EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical'),
 	current_setting('max_replication_slots')::int,
-	ARRAY(SELECT rolname::text FROM pg_catalog.pg_roles WHERE rolname = ANY ($1::text[]))`
+	ARRAY(SELECT rolname::text FROM pg_catalog.pg_roles WHERE rolname = ANY ($1::text[])),
+	EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = session_user AND (rolsuper OR rolreplication))`
 
 // minVersion is the first version that sends a large key whose row has changed.
 const minVersion = 14
@@ -50,7 +52,7 @@ func DescribeServer(ctx context.Context, conn *pgx.Conn) (*Server, error) {
 	case s.Version < minVersion:
 		return nil, refuse("the server has version %d; changes can be read from version %d on", s.Version, minVersion)
 	case s.WALLevel != "logical":
-		return nil, refuse("the server has wal_level = %s; %s", s.WALLevel, s.settingRemedy("wal_level", "logical"))
+		return nil, s.refuseWALLevel()
 	case s.MaxSenders == 0:
 		return nil, refuse("the server allows no replication; %s", s.settingRemedy("max_wal_senders", 10))
 	}

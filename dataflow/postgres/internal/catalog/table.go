@@ -50,6 +50,7 @@ type Leaf struct {
 	Toast     uint32   // OID of the table for its large values, or 0
 	Key       []string // the columns that it logs, unless it logs whole rows
 	IsNative  bool     // it was created as a partition and has its first file, so the WAL has had all its rows
+	Link      int64    // the sum of the IDs of the transactions that have attached it and its ancestors, or 0
 }
 
 // A Detail has the properties of a column.
@@ -79,9 +80,9 @@ FROM pg_catalog.pg_class c WHERE oid = $1`
 // The function pg_partition_tree would lock each partition. One that was attached has no column that has been inherited
 // since the command that created its type.
 const describeLeaves = `
-WITH RECURSIVE tree (oid, is_native) AS (
-	SELECT $1::oid, true
-	UNION ALL SELECT inhrelid, is_native AND EXISTS (
+WITH RECURSIVE tree (oid, link, is_native) AS (
+	SELECT $1::oid, 0::int8, true
+	UNION ALL SELECT inhrelid, link + i.xmin::text::int8, is_native AND EXISTS (
 		SELECT FROM pg_catalog.pg_class c JOIN pg_catalog.pg_type t ON t.oid = reltype
 		JOIN pg_catalog.pg_attribute a ON attrelid = c.oid AND attinhcount > 0 AND a.xmin = t.xmin AND a.cmin = t.cmin
 		WHERE c.oid = inhrelid AND t.xmin = i.xmin)
@@ -92,7 +93,7 @@ SELECT c.oid, relfilenode, format('%I.%I', nspname, relname), relreplident, relp
 		ON attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
 		WHERE indrelid = c.oid AND indisvalid AND indimmediate
 			AND CASE relreplident WHEN 'i' THEN indisreplident WHEN 'd' THEN indisprimary END),
-	is_native AND relfilenode = c.oid
+	is_native AND relfilenode = c.oid, link
 FROM tree JOIN pg_catalog.pg_class c USING (oid) JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
 WHERE relkind <> 'p' ORDER BY 3`
 

@@ -23,6 +23,10 @@ type Shape struct {
 	IsKept  bool              `json:"kept,omitempty"`   // the flow stores the rows
 	Listed  []int16           `json:"listed,omitempty"` // the column list of Member, if it has one
 
+	// Links has a number for each partition, which changes when it is attached again or begins to be detached. Earlier
+	// releases have not stored it.
+	Links map[uint32]int64 `json:"links,omitempty"`
+
 	// Only the present shape has these.
 	Names   []string `json:"-"` // of all columns of the table
 	Natives []uint32 `json:"-"` // partitions that have got no row without a change in the stream
@@ -131,7 +135,7 @@ func (s *Shape) Compare(now *Shape) Difference {
 		known[oid] = now.Files[oid]
 	}
 	switch {
-	case !maps.EqualFunc(known, now.Files, func(_, _ uint32) bool { return true }):
+	case !maps.EqualFunc(known, now.Files, func(_, _ uint32) bool { return true }), s.isRelinked(now):
 		return Difference{Suspect: "partitions have come or gone; the stream has neither the rows that were attached " +
 			"nor those that were detached"}
 	case isReplaced:
@@ -139,6 +143,16 @@ func (s *Shape) Compare(now *Shape) Difference {
 			"does not report that a partition was truncated"}
 	}
 	return Difference{}
+}
+
+// isRelinked reports whether a partition has left the table, even if it is back by now.
+func (s *Shape) isRelinked(now *Shape) bool {
+	for oid, link := range s.Links {
+		if now.Links[oid] != link {
+			return true
+		}
+	}
+	return false
 }
 
 // rewrites reports whether files of the table have been replaced, and whether their rows may have other values.
