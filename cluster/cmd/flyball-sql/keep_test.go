@@ -242,6 +242,10 @@ func TestKeepNeedsLogicalWAL(t *testing.T) {
 	before := a.answer(objectsSQL)
 	a.run(1, a.keep("revenue"), "ALTER SYSTEM SET wal_level")
 	a.want(objectsSQL, before)
+
+	a.do("CREATE VIEW lucky AS SELECT random(); CREATE TABLE log (line text); CREATE VIEW lines AS TABLE log")
+	a.do("ALTER ROLE " + a.logIn() + " NOREPLICATION")
+	a.run(3, a.keep("-check"), "revenue: yes", "lucky: no", "lines: no", "1 of 3", "SET wal_level", "ALTER ROLE")
 }
 
 // role creates a role for the time of the test.

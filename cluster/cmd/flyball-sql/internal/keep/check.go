@@ -3,7 +3,9 @@ package keep
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -28,10 +30,14 @@ func (k *keeper) check(ctx context.Context, names []string) error {
 	}
 	j := cmp.Or(findJob(jobs, cmp.Or(k.jobName, defaultJob)), &job{Publication: k.Publication})
 	out, refused := k.host.Stdout, 0
+	var setup setupError
 	for _, v := range views {
 		var why error
 		if v.Source.OID != 0 {
 			why = k.examine(ctx, jobs, j, v)
+		}
+		if errors.As(why, &setup) {
+			why = withoutSetup(why)
 		}
 		switch {
 		case k.db.IsClosed() || ctx.Err() != nil:
@@ -47,6 +53,13 @@ func (k *keeper) check(ctx context.Context, names []string) error {
 		for _, text := range v.warnings {
 			fmt.Fprintf(out, "    warning: %s\n", indent(text))
 		}
+		if slices.ContainsFunc(v.warnings, isOfCollation) {
+			fmt.Fprintf(out, "    %s\n", collationRemedy)
+		}
+	}
+	if setup.error != nil {
+		return &command.ExitError{Code: exitNo, Err: fmt.Errorf("%d of %d views would qualify; set up replication, "+
+			"and check again:\n    %w", len(views)-refused, len(views), indented{setup})}
 	}
 	if refused > 0 && len(names) > 0 {
 		return &command.ExitError{Code: exitNo, Err: fmt.Errorf("%d of %d views cannot be kept", refused, len(views))}

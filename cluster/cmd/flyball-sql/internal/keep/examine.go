@@ -12,7 +12,6 @@ import (
 	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/connect"
 	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/imports"
 	"github.com/flyball-stream/flyball/dataflow"
-	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/sql"
 )
@@ -25,8 +24,7 @@ var (
 // examine returns why a job cannot keep a view as it is now. Otherwise it prepares v for the script. It changes
 // nothing in the database.
 func (k *keeper) examine(ctx context.Context, jobs []*job, j *job, v *view) error {
-	trial := &job{Publication: j.Publication} // with a feed of its own, which has no rivals
-	c, err := imports.Declare(ctx, k.db.Conn, trial.sourceOptions, v.Source.OID)
+	c, err := k.db.declareTrial(ctx, j, v.Source)
 	if err != nil {
 		return err
 	}
@@ -36,13 +34,11 @@ func (k *keeper) examine(ctx context.Context, jobs []*job, j *job, v *view) erro
 	if err := k.db.checkReaders(ctx, c); err != nil {
 		return err
 	}
-	if j.Publication == "" {
-		if err := k.db.checkPartitions(ctx, c); err != nil {
-			return err
-		}
+	if err := k.db.checkPartitions(ctx, j, c); err != nil {
+		return err
 	}
 	now := *v
-	now.input, now.Problem, now.IsClosed = v.Source, "", false
+	now.input, now.Problem, now.IsClosed, now.IsSuspended = v.Source, "", false, false
 	if err := k.db.describe(ctx, c, &now); err != nil {
 		return err
 	}
@@ -51,9 +47,7 @@ func (k *keeper) examine(ctx context.Context, jobs []*job, j *job, v *view) erro
 	if err != nil {
 		return err
 	}
-	if k.Check || now.Query != v.Query { // the run checks the sources that it has
-		now.warnings, err = checkSources(ctx, g)
-	}
+	now.warnings, err = k.db.checkSources(ctx, c, g)
 	if err = errors.Join(errOfTable, err); err == nil {
 		*v = now
 	}
@@ -103,7 +97,10 @@ func (d *database) checkReaders(ctx context.Context, c *imports.Closure) error {
 
 // checkPartitions refuses to publish a table whose future partitions would have no replica identity. They inherit a
 // primary key, but not REPLICA IDENTITY.
-func (d *database) checkPartitions(ctx context.Context, c *imports.Closure) error {
+func (d *database) checkPartitions(ctx context.Context, j *job, c *imports.Closure) error {
+	if j.Publication != "" {
+		return nil
+	}
 	const query = `SELECT oid::regclass::text FROM pg_class WHERE oid = ANY ($1) AND relkind = 'p'
 		AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = oid AND indisprimary AND indimmediate) ORDER BY 1`
 	keyless, err := d.texts(ctx, query, relationsOf(c))
@@ -164,18 +161,4 @@ func compile(script string) (*plan.Graph, error) {
 		return nil, fmt.Errorf("%s: %w", mistake.At.File, mistake.Err)
 	}
 	return g, err
-}
-
-// checkSources makes the checks of a first start on the server and on the tables that a script reads.
-func checkSources(ctx context.Context, g *plan.Graph) (warnings []string, err error) {
-	for _, w := range g.Warnings {
-		warnings = append(warnings, w.Text)
-	}
-	warn := func(text string) { warnings = append(warnings, text) }
-	for _, s := range g.Steps {
-		if c, ok := operator.As[operator.Checker](s.End()); ok && s.Source != nil {
-			err = errors.Join(err, c.Check(ctx, operator.Trial{Flow: g.Flow, Step: s.Name, Warn: warn}))
-		}
-	}
-	return warnings, err
 }

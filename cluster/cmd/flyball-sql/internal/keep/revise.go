@@ -23,7 +23,10 @@ func (k *keeper) revise(ctx context.Context, jobs []*job, j *job, removed ...*vi
 	var errs []error
 	for _, v := range j.views {
 		if err := k.chooseInput(ctx, jobs, j, v); err != nil {
-			errs = append(errs, fmt.Errorf("cannot keep %s: %s", v.Name, indent(err.Error())))
+			errs = append(errs, fmt.Errorf("cannot keep %s: %w", v.Name, indented{err}))
+			if d.concernsAll(ctx, err) {
+				break
+			}
 		}
 	}
 	if errs != nil {
@@ -43,54 +46,13 @@ func (k *keeper) revise(ctx context.Context, jobs []*job, j *job, removed ...*vi
 	return err
 }
 
+// indented indents the further lines of an error.
+type indented struct{ error }
+
+func (e indented) Error() string { return indent(e.error.Error()) }
+func (e indented) Unwrap() error { return e.error }
+
 func indent(text string) string { return strings.ReplaceAll(text, "\n", "\n    ") }
-
-// chooseInput lets a table follow its view. If that is dropped or no longer qualifies, the table follows the stored
-// query, so that one view does not stop the others.
-func (k *keeper) chooseInput(ctx context.Context, jobs []*job, j *job, v *view) error {
-	why := errors.New("the view is dropped")
-	if v.Source.OID != 0 {
-		if why = k.examine(ctx, jobs, j, v); why == nil || v.isNew() {
-			return why
-		}
-	}
-	c, err := k.db.revive(ctx, j, v)
-	if err != nil {
-		return fmt.Errorf("%w, and %w; to give it up, run: keep -remove URL %s", why, err, v.Name)
-	}
-	v.Functions = functionsOf(c)
-	for _, t := range c.Tables { // they may have been created anew
-		if !slices.Contains(v.Relations, t.OID) {
-			v.Relations = append(v.Relations, t.OID)
-		}
-	}
-	if v.Source.OID == 0 || why == errOwnTable {
-		why = nil
-	}
-	if err := k.db.checkReaders(ctx, c); err != nil {
-		why = err
-	}
-	v.Problem, v.IsClosed = "", errors.Is(why, errOfReader)
-	if why != nil {
-		v.Problem = why.Error()
-	}
-	return nil
-}
-
-// revive makes the stored query the input of a table.
-func (d *database) revive(ctx context.Context, j *job, v *view) (_ *imports.Closure, err error) {
-	if v.Target.OID == 0 {
-		return nil, errors.New("its table is gone")
-	}
-	name := identifier("pg_temp", v.step())
-	if err := d.exec(ctx, "CREATE VIEW "+name+" AS "+v.Query); err != nil {
-		return nil, fmt.Errorf("its stored query fails: %w", err)
-	}
-	if v.input, err = d.find(ctx, name); err != nil {
-		return nil, err
-	}
-	return imports.Declare(ctx, d.Conn, j.sourceOptions, v.input.OID)
-}
 
 // rewrite sets the script and the version of a job.
 func (d *database) rewrite(ctx context.Context, j *job) error {
@@ -99,7 +61,7 @@ func (d *database) rewrite(ctx context.Context, j *job) error {
 		return err
 	}
 	inputs := []uint32{marks.OID}
-	for _, v := range j.views {
+	for _, v := range j.active() {
 		inputs = append(inputs, v.input.OID)
 	}
 	c, err := imports.Declare(ctx, d.Conn, j.sourceOptions, inputs...)
@@ -107,7 +69,7 @@ func (d *database) rewrite(ctx context.Context, j *job) error {
 		return err
 	}
 	lacksTable := func(v *view) bool { return v.Target.OID == 0 }
-	if j.write(c.Text) == j.Script && !slices.ContainsFunc(j.views, lacksTable) {
+	if j.write(c.Text) == j.Script && !slices.ContainsFunc(j.active(), lacksTable) {
 		return nil
 	}
 	j.Version++
@@ -124,7 +86,7 @@ func (k *keeper) apply(ctx context.Context, j *job, removed []*view) error {
 	if err := d.dropTables(ctx, removed); err != nil {
 		return err
 	}
-	for _, v := range j.views {
+	for _, v := range j.active() {
 		if err := d.makeTable(ctx, v); err != nil {
 			return fmt.Errorf("make the table of %s: %w", v.Name, err)
 		}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -25,18 +26,34 @@ func (k *keeper) run(ctx context.Context, names []string) error {
 	for {
 		running := w.job
 		err := w.runScript(ctx)
-		if ctx.Err() == nil && err != nil { // a migration may have caused it
-			w.report(w.look(ctx))
+		if ctx.Err() == nil && err != nil {
+			w.lookForCause(ctx)
 		}
 		switch {
 		case w.job == nil:
 			return errors.New("the job has been removed from the database")
-		case ctx.Err() != nil || w.job.Version == running.Version:
+		case ctx.Err() != nil || w.job.Version == running.Version && (err == nil || w.job.Stamp == running.Stamp):
 			k.host.Say("the tables keep their rows. While the job has no process, the server retains WAL for it; "+
 				"to end it for good, run: keep -remove -job %s URL", running.Name)
 			return err
+		case err != nil:
+			k.host.Say("a migration has interrupted the run, and no write is lost; going on with the new definitions")
+		default:
+			k.host.Say("views or tables have changed; going on with their new definitions")
 		}
-		k.host.Say("views or tables have changed; going on with their new definitions")
+	}
+}
+
+// lookForCause revises the job after a failed run. A migration may be the cause, even one that the stamp does not show.
+// It may also be still under way, and so make a revision fail.
+func (w *watcher) lookForCause(ctx context.Context) {
+	for attempt := 1; ; attempt++ {
+		w.retry, w.recheck = time.Time{}, time.Now()
+		err := w.look(ctx)
+		w.report(err)
+		if err == nil || attempt >= 3 && !isTransient(err) || pause(ctx, time.Second) != nil {
+			return
+		}
 	}
 }
 
@@ -78,6 +95,11 @@ func (w *watcher) start(ctx context.Context, names []string) error {
 		return err
 	}
 	w.adopt(j)
+	for _, v := range j.views {
+		if slices.ContainsFunc(v.warnings, isOfCollation) {
+			w.host.Warn(v.Target.SQL + " may differ from its view by a collation; " + collationRemedy)
+		}
+	}
 	return w.announce(ctx)
 }
 
@@ -143,7 +165,7 @@ func (j *job) stateIn(dir string) string {
 // runScript runs the job's script until it ends or is replaced.
 func (w *watcher) runScript(ctx context.Context) error {
 	j := w.job
-	for _, v := range j.views {
+	for _, v := range j.active() {
 		w.host.Say("keeping %s in %s", v.Source.SQL, v.Target.SQL)
 	}
 	if len(w.added) > 0 {

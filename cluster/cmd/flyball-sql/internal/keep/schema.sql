@@ -22,6 +22,7 @@ CREATE TABLE flyball_keep.views (
     functions oid[] NOT NULL,
     problem text NOT NULL,         -- why the table no longer follows the view, or ''
     is_closed boolean NOT NULL,    -- the rows have come to depend on the reader
+    is_suspended boolean NOT NULL, -- the script leaves the table out, so no mark vouches for it
     granted jsonb[] NOT NULL DEFAULT '{}'
 );
 
@@ -55,18 +56,20 @@ SELECT j.name AS job, coalesce(p.mark, 0) AS mark, p.as_of, EXISTS (
 FROM flyball_keep.jobs j LEFT JOIN flyball_keep.progress p ON p.job = j.name AND p.version = j.version;
 
 CREATE VIEW flyball_keep.status AS
-SELECT target::text AS live_table, job,
+SELECT coalesce(nullif(target, 0)::regclass::text, name) AS live_table, job,
     CASE WHEN NOT is_running THEN 'stopped'
         WHEN problem <> '' THEN 'outdated'
         WHEN as_of IS NULL THEN 'loading'
         WHEN as_of < clock_timestamp() - interval '20 s' THEN 'behind'
         ELSE 'live'
     END AS state,
-    as_of, clock_timestamp() - as_of AS age, nullif(problem, '') AS problem
+    CASE WHEN NOT is_suspended THEN as_of END AS as_of,
+    CASE WHEN NOT is_suspended THEN clock_timestamp() - as_of END AS age, nullif(problem, '') AS problem
 FROM flyball_keep.views JOIN flyball_keep.positions USING (job);
 
 -- A procedure that commits can have neither SECURITY DEFINER nor SET.
-CREATE PROCEDURE flyball_keep.flyball_wait(timeout interval DEFAULT '10 s', job text DEFAULT NULL)
+CREATE PROCEDURE flyball_keep.flyball_wait(timeout interval DEFAULT '10 s', job text DEFAULT NULL,
+    live_table regclass DEFAULT NULL)
 LANGUAGE plpgsql AS $$
 DECLARE
     began timestamptz := clock_timestamp();
@@ -74,6 +77,8 @@ DECLARE
     in_block text;
     late text;
     what text;
+    outdated flyball_keep.status[];
+    one flyball_keep.status;
 BEGIN
     -- COMMIT always fails beside a handler. Only the message, in the server's language, tells whether it would fail
     -- without one, too.
@@ -90,11 +95,15 @@ BEGIN
                 HINT = 'Commit first, then send CALL flyball_wait() as a single statement in autocommit mode.';
         END IF;
     END;
+    IF live_table IS NOT NULL THEN
+        SELECT coalesce(min(s.job), '') INTO job FROM flyball_keep.status s
+        WHERE s.live_table = flyball_wait.live_table::text AND s.job = coalesce(flyball_wait.job, s.job);
+    END IF;
     IF timeout IS NULL OR NOT EXISTS (
         SELECT FROM flyball_keep.positions p WHERE p.job = coalesce(flyball_wait.job, p.job)
     ) THEN
         RAISE invalid_parameter_value USING
-            MESSAGE = 'flyball_wait takes a timeout that is not NULL, and a job in flyball_keep.status';
+            MESSAGE = 'flyball_wait takes a timeout that is not NULL, and a table or a job in flyball_keep.status';
     END IF;
 
     COMMIT;
@@ -105,7 +114,10 @@ BEGIN
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     LOOP
         PERFORM pg_sleep(least(0.002 + extract(epoch FROM clock_timestamp() - began) / 20, 0.1));
-        SELECT min(p.job) INTO late FROM flyball_keep.positions p
+        SELECT min(p.job), ARRAY( -- in one snapshot, because a revision may resume a table
+            SELECT s FROM flyball_keep.status s WHERE problem IS NOT NULL AND s.job = coalesce(flyball_wait.job, s.job)
+                AND s.live_table = coalesce(flyball_wait.live_table::text, s.live_table)
+        ) INTO late, outdated FROM flyball_keep.positions p
         WHERE p.mark < wanted AND p.job = coalesce(flyball_wait.job, p.job);
         EXIT WHEN late IS NULL;
         IF clock_timestamp() - began >= timeout THEN
@@ -116,10 +128,13 @@ BEGIN
             RAISE query_canceled USING MESSAGE = format('flyball_wait timed out: job "%s" %s', late, what);
         END IF;
     END LOOP;
-    FOR late, what IN SELECT live_table, problem FROM flyball_keep.status s
-        WHERE problem IS NOT NULL AND s.job = coalesce(flyball_wait.job, s.job)
-    LOOP
-        RAISE WARNING '% no longer follows its view: %', late, what;
+    FOREACH one IN ARRAY outdated LOOP
+        IF one.as_of IS NULL THEN
+            RAISE object_not_in_prerequisite_state USING
+                MESSAGE = format('%s is no longer updated: %s', one.live_table, one.problem),
+                HINT = 'To wait for another table, send CALL flyball_wait(live_table => ''NAME'').';
+        END IF;
+        RAISE WARNING '% no longer follows its view: %', one.live_table, one.problem;
     END LOOP;
     COMMIT;
 END $$;

@@ -52,7 +52,7 @@ func (j *job) progressStep() string { return fmt.Sprintf("progress_%08x", j.ID) 
 func (j *job) write(declarations string) string {
 	const shared = "others = 'keep', create = 'nothing'"
 	script := declarations
-	for _, v := range j.views {
+	for _, v := range j.active() {
 		script += v.sink()
 	}
 	progress := fmt.Sprintf("SELECT %s::text AS job, %d AS version, max(id) AS mark, max(at) AS as_of "+
@@ -64,7 +64,7 @@ func (j *job) write(declarations string) string {
 	}
 	script += sink(j.progressStep(), "flyball_keep.progress", "key = 'job', after_others = true, "+shared, progress)
 
-	for _, v := range j.views {
+	for _, v := range j.active() {
 		if v.input != v.Source { // each session has another schema for temporary views
 			name := regexp.MustCompile(v.input.Schema + `("?\."?` + v.step() + ")")
 			script = name.ReplaceAllString(script, "flyball_keep$1")

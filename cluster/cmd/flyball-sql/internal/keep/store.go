@@ -21,6 +21,11 @@ type job struct {
 	views []*view
 }
 
+// active returns the views whose tables the script writes.
+func (j *job) active() []*view {
+	return slices.DeleteFunc(slices.Clone(j.views), func(v *view) bool { return v.IsSuspended })
+}
+
 // A view is a row of flyball_keep.views, with the present names of its relations.
 type view struct {
 	Name           string
@@ -30,6 +35,7 @@ type view struct {
 	Functions      []uint32
 	Problem        string
 	IsClosed       bool
+	IsSuspended    bool
 
 	// The other fields are set for a revision.
 	input     relation // that the script reads: Source, or a temporary view of Query
@@ -120,8 +126,9 @@ func (d *database) install(ctx context.Context) error {
 // addProcedures has the statements that let callers find flyball_wait in public, and wherever they find a table.
 const addProcedures = `
 SELECT format($f$
-	CREATE PROCEDURE %1$I.flyball_wait(timeout interval DEFAULT '10 s', job text DEFAULT NULL) LANGUAGE plpgsql
-		AS 'BEGIN CALL flyball_keep.flyball_wait(timeout, job); END';
+	CREATE PROCEDURE %1$I.flyball_wait(timeout interval DEFAULT '10 s', job text DEFAULT NULL,
+		live_table regclass DEFAULT NULL)
+	LANGUAGE plpgsql AS 'BEGIN CALL flyball_keep.flyball_wait(timeout, job, live_table); END';
 	COMMENT ON PROCEDURE %1$I.flyball_wait IS %2$L;
 	GRANT EXECUTE ON PROCEDURE %1$I.flyball_wait TO PUBLIC$f$, nspname, $1::text)
 FROM pg_namespace n
@@ -137,7 +144,7 @@ SELECT name,
 		ORDER BY c.oid = source DESC, c.oid = to_regclass(source_name) DESC LIMIT 1
 	), json_build_object('SQL', source_name)),
 	coalesce((` + relationJSON + `WHERE c.oid = target), '{}'),
-	query, relations::oid[], functions, problem, is_closed
+	query, relations::oid[], functions, problem, is_closed, is_suspended
 FROM flyball_keep.views WHERE job = $1 ORDER BY name COLLATE "C"`
 
 // jobs returns all jobs with their views.
@@ -164,7 +171,7 @@ SELECT md5(concat(string_agg(concat_ws(';', to_regclass(source_name)::oid, to_re
 		WHERE oid = ANY (reached) ORDER BY oid),
 	ARRAY(SELECT (attname, atttypid, atttypmod, attcollation) FROM pg_attribute
 		WHERE attrelid = ANY (reached) AND attnum > 0 ORDER BY attrelid, attnum),
-	ARRAY(SELECT indkey::text FROM pg_index
+	ARRAY(SELECT indexrelid FROM pg_index
 		WHERE indrelid = ANY (reached) AND (indisprimary OR indisreplident) ORDER BY indexrelid),
 	ARRAY(SELECT xmin FROM pg_rewrite WHERE ev_class = ANY (reached) ORDER BY oid),
 	ARRAY(SELECT xmin FROM pg_proc WHERE oid = ANY (functions) ORDER BY oid)
@@ -177,9 +184,9 @@ ON CONFLICT (name) DO UPDATE SET script = $5, version = $6, stamp = $7`
 
 const saveView = `
 INSERT INTO flyball_keep.views AS v VALUES ($1, $2, nullif($3::oid, 0), $4, $5::oid, $6, $7::oid[],
-	coalesce($8::oid[], '{}'), $9, $10)
+	coalesce($8::oid[], '{}'), $9, $10, $11)
 ON CONFLICT (name) DO UPDATE SET source = excluded.source, source_name = $4, target = $5, query = $6, relations = $7,
-	functions = excluded.functions, problem = $9, is_closed = $10,
+	functions = excluded.functions, problem = $9, is_closed = $10, is_suspended = $11,
 	granted = CASE WHEN v.target = $5 THEN v.granted ELSE '{}' END`
 
 func (d *database) save(ctx context.Context, j *job) error {
@@ -187,7 +194,7 @@ func (d *database) save(ctx context.Context, j *job) error {
 	b.Queue(saveJob, j.Name, j.ID, j.Directory, j.Publication, j.Script, j.Version, j.Stamp)
 	for _, v := range j.views {
 		b.Queue(saveView, v.Name, j.Name, v.Source.OID, v.Source.SQL, v.Target.OID, v.Query, v.Relations, v.Functions,
-			v.Problem, v.IsClosed)
+			v.Problem, v.IsClosed, v.IsSuspended)
 	}
 	return d.SendBatch(ctx, &b).Close()
 }

@@ -52,21 +52,26 @@ func (k *keeper) planTable(ctx context.Context, v *view) error {
 		}
 		return err
 	}
-	return d.atomically(ctx, func() error {
-		want, err := d.texts(ctx, listColumns, v.Source.OID)
-		if err != nil {
-			return err
+	want, have, err := d.columns(ctx, v)
+	if err != nil {
+		return err
+	}
+	if len(have) > len(want) || !slices.Equal(have, want[:len(have)]) {
+		return fmt.Errorf("the view has other columns now; for a new table, run: DROP TABLE %s", v.Target.SQL)
+	}
+	v.additions = want[len(have):]
+	return nil
+}
+
+// columns returns the definitions of the columns of a table's input, and of its own.
+func (d *database) columns(ctx context.Context, v *view) (want, have []string, err error) {
+	err = d.atomically(ctx, func() (err error) {
+		if want, err = d.texts(ctx, listColumns, v.input.OID); err == nil {
+			have, err = d.texts(ctx, listColumns, v.Target.OID)
 		}
-		have, err := d.texts(ctx, listColumns, v.Target.OID)
-		if err != nil {
-			return err
-		}
-		if len(have) > len(want) || !slices.Equal(have, want[:len(have)]) {
-			return fmt.Errorf("the view has other columns now; for a new table, run: DROP TABLE %s", v.Target.SQL)
-		}
-		v.additions = want[len(have):]
-		return nil
+		return err
 	})
+	return want, have, err
 }
 
 // equipTable has the statements that give the new table $2 the indexes of the view $1, and revoke default privileges.

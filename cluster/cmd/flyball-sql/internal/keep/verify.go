@@ -1,10 +1,12 @@
 package keep
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -61,7 +63,7 @@ func (k *keeper) verifyView(ctx context.Context, j *job, v *view) (code int, err
 	}
 	out := k.host.Stdout
 	if v.Problem != "" {
-		fmt.Fprintf(out, "%s no longer follows its view: %s\n", v.Target.SQL, v.Problem)
+		fmt.Fprintf(out, "%s no longer follows its view: %s\n", cmp.Or(v.Target.SQL, v.Name), indent(v.Problem))
 		return exitNo, nil
 	}
 	c, err := k.compareNow(ctx, j, v, false)
@@ -78,6 +80,20 @@ func (k *keeper) verifyView(ctx context.Context, j *job, v *view) (code int, err
 
 	fmt.Fprintf(out, "%s differs from its view (rows: %d, differences: %d)\n    %s\n", v.Target.SQL, c.rows,
 		c.differing, strings.Join(c.examples, "\n    "))
+	return k.explainDifference(ctx, j, v)
+}
+
+// explainDifference prints what may have made a table differ from its view, and returns the exit code.
+func (k *keeper) explainDifference(ctx context.Context, j *job, v *view) (code int, err error) {
+	defer func() { _ = k.db.exec(ctx, "DISCARD TEMP") }() // temporary views would block migrations
+	if err := k.chooseInput(ctx, nil, j, v); err != nil {
+		return 0, err
+	}
+	out := k.host.Stdout
+	if i := slices.IndexFunc(v.warnings, isOfCollation); i >= 0 {
+		fmt.Fprintf(out, "    a collation is the likely cause: %s\n    %s\n", v.warnings[i], collationRemedy)
+		return exitNo, nil
+	}
 	functions, err := k.db.texts(ctx, "SELECT pg_get_functiondef(unnest($1::oid[]))", v.Functions)
 	switch bodies := strings.Join(functions, "\n"); {
 	case readsClock(bodies):
@@ -130,9 +146,9 @@ func (k *keeper) compareNow(ctx context.Context, j *job, v *view, locks bool) (c
 	}
 	defer func() { _ = d.exec(ctx, "ROLLBACK") }() // nothing is written
 	if locks {
-		err = k.beginAtRest(ctx, j, v)
+		err = k.beginAtRest(ctx, v)
 	} else {
-		err = d.beginCaughtUp(ctx, j, catchUpTime)
+		err = d.beginCaughtUp(ctx, v, catchUpTime)
 	}
 	if err != nil {
 		return c, err
@@ -148,34 +164,34 @@ func (k *keeper) compareNow(ctx context.Context, j *job, v *view, locks bool) (c
 	return d.compare(ctx, v.Target, query)
 }
 
-func (d *database) catchUp(ctx context.Context, j *job, timeout time.Duration) error {
-	return d.exec(ctx, "CALL flyball_keep.flyball_wait($1, $2)", timeout, j.Name)
+func (d *database) catchUp(ctx context.Context, v *view, timeout time.Duration) error {
+	return d.exec(ctx, "CALL flyball_keep.flyball_wait($1, NULL, $2::oid)", timeout, v.Target.OID)
 }
 
-// beginCaughtUp waits for a job, and then takes a snapshot.
-func (d *database) beginCaughtUp(ctx context.Context, j *job, timeout time.Duration) error {
-	if err := d.catchUp(ctx, j, timeout); err != nil {
+// beginCaughtUp waits for a table, and then takes a snapshot.
+func (d *database) beginCaughtUp(ctx context.Context, v *view, timeout time.Duration) error {
+	if err := d.catchUp(ctx, v, timeout); err != nil {
 		return err
 	}
 	return d.exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY; SET LOCAL timezone TO DEFAULT; SELECT")
 }
 
 // beginAtRest takes a snapshot in which the table of a view has all writes.
-func (k *keeper) beginAtRest(ctx context.Context, j *job, v *view) error {
+func (k *keeper) beginAtRest(ctx context.Context, v *view) error {
 	const query = "SELECT oid::regclass::text FROM pg_class WHERE oid = ANY ($1) AND relkind IN ('r', 'p')"
 	tables, err := k.db.texts(ctx, query, v.Relations)
 	if err != nil {
 		return err
 	}
 	if len(tables) == 0 {
-		return k.db.beginCaughtUp(ctx, j, catchUpTime)
+		return k.db.beginCaughtUp(ctx, v, catchUpTime)
 	}
 	for range lockAttempts {
-		if err := k.db.catchUp(ctx, j, catchUpTime); err != nil {
+		if err := k.db.catchUp(ctx, v, catchUpTime); err != nil {
 			return err
 		}
 		rand.Shuffle(len(tables), func(a, b int) { tables[a], tables[b] = tables[b], tables[a] }) // as writers may
-		err := k.beginLocked(ctx, j, strings.Join(tables, ", "))
+		err := k.beginLocked(ctx, v, strings.Join(tables, ", "))
 		switch serverError(err).Code {
 		case queryCanceled, lockTimeout, idleTimeout:
 		case insufficientPrivilege:
@@ -193,7 +209,7 @@ func (k *keeper) beginAtRest(ctx context.Context, j *job, v *view) error {
 
 // beginLocked is beginCaughtUp while a second session blocks the writers of some tables. The server ends that session
 // if this process stalls, and its COMMIT then fails.
-func (k *keeper) beginLocked(ctx context.Context, j *job, tables string) error {
+func (k *keeper) beginLocked(ctx context.Context, v *view, tables string) error {
 	var locker database
 	if err := locker.connect(ctx); err != nil {
 		return err
@@ -207,7 +223,7 @@ func (k *keeper) beginLocked(ctx context.Context, j *job, tables string) error {
 	if err != nil {
 		return err
 	}
-	if err := k.db.beginCaughtUp(ctx, j, lockedTime); err != nil {
+	if err := k.db.beginCaughtUp(ctx, v, lockedTime); err != nil {
 		return err
 	}
 	return locker.exec(ctx, "COMMIT")

@@ -1,6 +1,7 @@
 package keep
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,11 +22,15 @@ type watcher struct {
 
 	failure  error     // of the latest revision
 	retry    time.Time // of that revision
+	recheck  time.Time // of a revision even with the same stamp, or zero
 	reported string
 	problems []string // that have been reported
 }
 
 const retryPeriod = 10 * time.Second
+
+// recheckPerView lengthens the time between the rechecks of a large job.
+const recheckPerView = time.Second
 
 // period returns the time until the next look.
 func (w *watcher) period() time.Duration {
@@ -52,17 +57,22 @@ func (w *watcher) report(err error) {
 	w.reported = text
 }
 
-// adopt makes a job the present one, and reports its new problems.
+// adopt makes a job the present one, and reports its new problems. Their causes may go without a trace in the stamp.
 func (w *watcher) adopt(j *job) {
 	before := w.problems
-	w.job, w.problems = j, nil
+	w.job, w.problems, w.recheck = j, nil, time.Time{}
 	for _, v := range j.views {
 		text := v.Target.SQL + " goes on with the earlier definition of its view: " + v.Problem
 		if v.IsClosed {
 			text = v.Target.SQL + " is closed to its readers: " + v.Problem
+		} else if v.IsSuspended {
+			text = cmp.Or(v.Target.SQL, v.Name) + " is no longer updated: " + v.Problem
+		}
+		if v.Problem != "" {
+			w.recheck = time.Now().Add(max(retryPeriod, time.Duration(len(j.views))*recheckPerView))
 		}
 		if v.Problem != "" && !slices.Contains(before, text) {
-			w.host.Warn(text)
+			w.host.Warn(indent(text))
 		}
 		w.problems = append(w.problems, text)
 	}
@@ -89,12 +99,21 @@ func (w *watcher) look(ctx context.Context) error {
 		if err := w.followCatalog(ctx); err != nil || w.job == nil {
 			return err
 		}
-		return w.db.atomically(ctx, func() error { return w.copyRights(ctx, w.job.Name) })
+		return errors.Join(w.withdraw(ctx), w.db.atomically(ctx, func() error { return w.copyRights(ctx, w.job.Name) }))
 	})
 	if w.job == nil || w.job.Version != version || w.db.IsClosed() {
 		return err
 	}
 	return errors.Join(err, w.failure, w.beat(ctx))
+}
+
+// withdraw stops publishing the tables that have lost their replica identity.
+func (w *watcher) withdraw(ctx context.Context) error {
+	j := w.job
+	if len(j.active()) == len(j.views) {
+		return nil
+	}
+	return w.db.atomically(ctx, func() error { return w.db.execEach(ctx, withdrawTables, j.Name, j.slots()) })
 }
 
 // followCatalog adopts the revisions of other processes, and makes one after a migration.
@@ -107,7 +126,8 @@ func (w *watcher) followCatalog(ctx context.Context) error {
 		w.job = nil
 		return nil
 	}
-	isDue := stamp != stored && version == w.job.Version && time.Now().After(w.retry)
+	isStale := stamp != stored || !w.recheck.IsZero() && !time.Now().Before(w.recheck)
+	isDue := isStale && version == w.job.Version && time.Now().After(w.retry)
 	if err != nil || !isDue && version == w.job.Version && stored == w.job.Stamp {
 		return err
 	}
@@ -126,13 +146,16 @@ func (w *watcher) followCatalog(ctx context.Context) error {
 		return nil
 	}
 	w.retry = time.Now().Add(retryPeriod)
+	if stamp == stored {
+		return nil
+	}
 	return w.db.atomically(ctx, func() error { return w.db.exec(ctx, noteFailure, j.Name, w.failure.Error()) })
 }
 
 // noteFailure shows readers that job $1 cannot follow a migration. Any of its views may be affected.
 const noteFailure = `
 WITH due AS (UPDATE flyball_keep.jobs SET stamp = '' WHERE name = $1)
-UPDATE flyball_keep.views SET problem = $2,
+UPDATE flyball_keep.views SET problem = CASE WHEN is_suspended THEN problem ELSE $2 END,
 	is_closed = is_closed OR EXISTS (SELECT FROM pg_class WHERE oid = ANY (relations::oid[]) AND relrowsecurity)
 WHERE job = $1`
 
@@ -162,7 +185,7 @@ func (w *watcher) beat(ctx context.Context) error {
 	if err := d.QueryRow(ctx, query, w.job.Name, w.awaited).Scan(&w.isLive); err != nil || !w.isLive {
 		return err
 	}
-	for _, v := range w.job.views {
+	for _, v := range w.job.active() {
 		w.host.Say("%s is live", v.Target.SQL)
 		if slices.Contains(w.added, v.Name) && v.Source.SQL == v.Name && v.Source.OID != 0 {
 			w.host.Say("%s", v.swapAdvice())

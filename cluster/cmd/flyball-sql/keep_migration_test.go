@@ -1,0 +1,94 @@
+//go:build linux
+
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
+)
+
+const (
+	stockSQL = `CREATE TABLE stock (id int PRIMARY KEY, n int); INSERT INTO stock VALUES (1, 1), (2, 2);`
+	countSQL = `CREATE VIEW counts AS SELECT id, n FROM stock;`
+	dropKey  = `ALTER TABLE stock DROP CONSTRAINT stock_pkey; INSERT INTO stock VALUES (3, 3);`
+	addKey   = `ALTER TABLE stock ADD PRIMARY KEY (id);`
+	states   = "SELECT state FROM flyball_keep.status ORDER BY live_table"
+)
+
+func TestKeepSuspendsOneView(t *testing.T) {
+	long.Only(t)
+	for _, c := range []struct{ name, migration, write, problem, remedy string }{
+		{
+			"type", "DROP VIEW counts; ALTER TABLE stock ALTER n TYPE numeric; UPDATE stock SET n = 1.5;" + countSQL,
+			"UPDATE stock SET n = 2.5", "DROP TABLE public.counts_live", "DROP TABLE public.counts_live",
+		},
+		{
+			"column", "DROP VIEW counts; ALTER TABLE stock DROP n; INSERT INTO stock VALUES (3)",
+			"DELETE FROM stock WHERE id = 1", "create it again", "ALTER TABLE stock ADD n int DEFAULT 7;" + countSQL,
+		},
+		{"table", "DROP TABLE stock CASCADE", "", "does not exist", stockSQL}, // the stamp stays
+		{"all", "DROP TABLE stock, counts_live CASCADE", "", "keep -remove", stockSQL + countSQL},
+		{"key", dropKey, "DELETE FROM stock WHERE id = 1", "REPLICA IDENTITY", addKey},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			a := newAdmin(t, stockSQL+countSQL)
+			p := a.live("revenue counts")
+			othersGoOn := func() {
+				a.awaitAnswer(p, states, "outdated live")
+				a.do(c.write, "UPDATE orders SET price = price + 1",
+					"CALL flyball_wait('2 min', live_table => 'revenue_live')")
+				a.want("SELECT count(*) FROM (TABLE revenue EXCEPT TABLE revenue_live) x", "0")
+				a.want(callWait, "…counts… is no longer updated…\n…"+c.problem+"…")
+			}
+			standby := a.live("")
+			a.do(c.migration)
+			othersGoOn()
+			p.stop()
+			p = standby
+			othersGoOn()
+			p.stop()
+			p = a.live("")
+			othersGoOn()
+			a.run(3, a.keep("-verify"), "revenue_live equals", c.problem)
+
+			a.do(c.remedy)
+			a.awaitAnswer(p, states, "live live")
+			a.do("UPDATE stock SET n = 9 WHERE id = 2")
+			a.follows("counts_live", "TABLE stock")
+			t.Log(standby.said(), p.said())
+		})
+	}
+}
+
+func TestKeepMissesMigrations(t *testing.T) {
+	long.Only(t)
+	a := newAdmin(t, stockSQL+countSQL)
+	p := a.live("counts")
+	a.do(dropKey + addKey)
+	a.awaitAnswer(p, "SELECT count(*) FROM counts_live", "3")
+	a.do("DELETE FROM stock WHERE id = 3")
+	p.stop()
+
+	a.do(dropKey)
+	p = a.start(a.keep(""))
+	a.awaitAnswer(p, "UPDATE stock SET n = 5 RETURNING n", "5 5 5")
+	a.do(addKey)
+	a.awaitAnswer(p, states, "live")
+	a.follows("counts_live", "TABLE stock")
+}
+
+func TestKeepBlamesCollation(t *testing.T) {
+	long.Only(t)
+	const view = "CREATE OR REPLACE VIEW roll AS SELECT string_agg(upper(name), ',' ORDER BY name "
+	a := newAdmin(t, `CREATE TABLE people (name text COLLATE "en-US-x-icu" PRIMARY KEY);
+		INSERT INTO people VALUES ('a'), ('B');`+view+") FROM people")
+	a.live("roll").awaitText(`COLLATE "C"`)
+	a.run(3, a.keep("-verify"), "a collation is the likely cause", `COLLATE "C"`)
+	a.do(view + `COLLATE "C") FROM people`)
+	a.run(0, a.keep("-verify"))
+	if out := a.run(0, a.keep("-check")); strings.Contains(out, "collation") {
+		t.Errorf("the remedy leaves the warning:\n%s", out)
+	}
+}
