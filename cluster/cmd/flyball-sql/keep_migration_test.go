@@ -57,7 +57,6 @@ func TestKeepSuspendsOneView(t *testing.T) {
 			a.awaitAnswer(p, states, "live live")
 			a.do("UPDATE stock SET n = 9 WHERE id = 2")
 			a.follows("counts_live", "TABLE stock")
-			t.Log(standby.said(), p.said())
 		})
 	}
 }
@@ -77,6 +76,19 @@ func TestKeepMissesMigrations(t *testing.T) {
 	a.do(addKey)
 	a.awaitAnswer(p, states, "live")
 	a.follows("counts_live", "TABLE stock")
+}
+
+// TestKeepWidensColumn writes a value that is too long for the running script and for its table.
+func TestKeepWidensColumn(t *testing.T) {
+	long.Only(t)
+	const view = "CREATE VIEW codes AS TABLE parts;"
+	a := newAdmin(t, "CREATE TABLE parts (id int PRIMARY KEY, code varchar(2));"+view)
+	p := a.live("revenue codes")
+	a.do("DROP VIEW codes; ALTER TABLE parts ALTER code TYPE varchar(9); INSERT INTO parts VALUES (1, 'long');" + view)
+	a.awaitAnswer(p, states, "outdated live")
+	a.do("DROP TABLE codes_live")
+	a.awaitAnswer(p, states, "live live")
+	a.follows("codes_live", "TABLE parts")
 }
 
 func TestKeepBlamesCollation(t *testing.T) {

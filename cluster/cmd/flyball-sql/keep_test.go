@@ -442,13 +442,16 @@ func TestKeepVerifiesTypesAndClock(t *testing.T) {
 		CREATE MATERIALIZED VIEW past AS SELECT id, at FROM visits WHERE at <= now();
 		CREATE VIEW ages AS SELECT id, now() - at AS since, current_date AS day, age(at), 'now'::text::timestamp AS old
 			FROM past`)
-	a.live("people docs top past ages")
+	p := a.live("people docs top past ages")
 	a.do("ALTER TYPE mood ADD VALUE 'glad'")
 	for i := range 20 {
 		a.do("INSERT INTO visits (m) VALUES ('glad')", callWait)
 		a.want("SELECT count(*) FROM past_live", fmt.Sprint(4+i))
 	}
 	a.run(0, a.keep("-verify"))
+	if said := p.said(); strings.Contains(said, "flyball_clocks") || strings.Contains(said, "import the schema") {
+		t.Errorf("a message is about the script, which the user cannot change:\n%s", said)
+	}
 	a.do("UPDATE top_live SET id = 2; UPDATE people_live SET sum = sum * 1.000001")
 	a.run(4, a.keep("-verify top"), "LIMIT leaves the answer open")
 	a.run(3, a.keep("-verify people"), "differences: 1")

@@ -232,4 +232,8 @@ var phrases = []struct{ inGo, inSQL string }{
 	{"TokenURL, ClientID, ClientSecret and Scopes", "token_url, client_id, client_secret and scopes"},
 	{"TokenURL, ClientID and ClientSecret", "token_url, client_id and client_secret"},
 	{"Scopes, TokenParams", "scopes, token_params"},
+	{ // the command keep has other words
+		"import the schema again, or add the label to CREATE TYPE",
+		"import the schema again, or add the label to CREATE TYPE",
+	},
 }

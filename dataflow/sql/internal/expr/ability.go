@@ -49,7 +49,7 @@ func Ordered(e *Expr) *Expr {
 			v := args[0](values)
 			if label, ok := v.UndeclaredLabel(); ok {
 				fault.Throw(e.At, "the label %q is not in the declaration of %v, so its order is unknown; %s",
-					label, e.Type.Scalar(), row.LabelRemedy)
+					label, e.Type.Scalar(), row.LabelRemedy())
 			}
 			return v
 		}

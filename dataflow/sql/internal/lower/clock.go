@@ -167,7 +167,7 @@ func (f *Flow) extend(in stream, n *rel.Node) stream {
 		IsContinuous: slices.ContainsFunc(timed.Exprs, motion.IsContinuous),
 	}
 	s.unbounded(in.grows, "each row of %[1]s for ever, because it depends on the clock; read recent(%[1]s, interval)")
-	if d.IsContinuous {
+	if d.IsContinuous && len(columns) > 0 { // rows without columns are stored as one
 		s.g.Warn("", s.name+" computes its rows again at each commit, because a value moves with now(); compare it "+
 			"with a column of one table, or use current_date or date_trunc('minute', now())")
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A Definition has what the kind of a type does not tell. A script has one for each such type, so types compare with
@@ -115,13 +117,13 @@ func (t Type) HasOrder() bool { return t.Kind != JSONText && t.hasTrait(byteOrde
 // HasText reports whether the values of a scalar type become the same text and JSON as in PostgreSQL.
 func (t Type) HasText() bool { return t.hasTrait(plainText) }
 
-// LabelRemedy is the remedy for a label that the declaration of its enum lacks.
-const LabelRemedy = "import the schema again, or add the label to CREATE TYPE"
+// LabelRemedy returns the remedy for a label that the declaration of its enum lacks.
+func LabelRemedy() string { return remedy.Say("import the schema again, or add the label to CREATE TYPE") }
 
 func (d *Definition) parseLabel(label string) (Value, error) {
 	position := 1 + slices.Index(d.Labels, label)
 	if position == 0 && !d.takesAnyLabel {
-		return Value{}, fmt.Errorf("invalid input value for enum %v: %.100q; if it is new, %s", d, label, LabelRemedy)
+		return Value{}, fmt.Errorf("invalid input value for enum %v: %.100q; if it is new, %s", d, label, LabelRemedy())
 	}
 	return Value{Kind: Enum, N: int64(position), S: label}, nil
 }

@@ -53,7 +53,7 @@ func (k *keeper) check(ctx context.Context, names []string) error {
 		for _, text := range v.warnings {
 			fmt.Fprintf(out, "    warning: %s\n", indent(text))
 		}
-		if slices.ContainsFunc(v.warnings, isOfCollation) {
+		if slices.ContainsFunc(v.warnings, isOfOrder) {
 			fmt.Fprintf(out, "    %s\n", collationRemedy)
 		}
 	}

@@ -22,6 +22,8 @@ var phrases = map[string]string{
 	", or count and drop them with SET on_error = 'drop'": " in the view, or correct the row",
 	"recent(table, interval), windows, or fewer keys":     "-memory with -disk, or a view with fewer rows",
 
+	"import the schema again, or add the label to CREATE TYPE": "keep takes up a new label by itself in a moment",
+
 	"The table's option on_error = 'drop' counts and skips such rows": "Correct or delete the row",
 	"; to go on without such rows, give the table the option on_error = 'drop'": "; drop the constraint, unique " +
 		"index or trigger that refuses the row",

@@ -25,6 +25,7 @@ func (k *keeper) run(ctx context.Context, names []string) error {
 	}
 	for {
 		running := w.job
+		w.hasMigrated = false
 		err := w.runScript(ctx)
 		if ctx.Err() == nil && err != nil {
 			w.lookForCause(ctx)
@@ -32,12 +33,12 @@ func (k *keeper) run(ctx context.Context, names []string) error {
 		switch {
 		case w.job == nil:
 			return errors.New("the job has been removed from the database")
-		case ctx.Err() != nil || w.job.Version == running.Version && (err == nil || w.job.Stamp == running.Stamp):
+		case ctx.Err() != nil || w.job.Version == running.Version && (err == nil || !w.hasMigrated):
 			k.host.Say("the tables keep their rows. While the job has no process, the server retains WAL for it; "+
 				"to end it for good, run: keep -remove -job %s URL", running.Name)
 			return err
 		case err != nil:
-			k.host.Say("a migration has interrupted the run, and no write is lost; going on with the new definitions")
+			k.host.Say("that run had the definitions from before a migration; going on with the new ones")
 		default:
 			k.host.Say("views or tables have changed; going on with their new definitions")
 		}
@@ -96,7 +97,7 @@ func (w *watcher) start(ctx context.Context, names []string) error {
 	}
 	w.adopt(j)
 	for _, v := range j.views {
-		if slices.ContainsFunc(v.warnings, isOfCollation) {
+		if slices.ContainsFunc(v.warnings, isOfOrder) {
 			w.host.Warn(v.Target.SQL + " may differ from its view by a collation; " + collationRemedy)
 		}
 	}

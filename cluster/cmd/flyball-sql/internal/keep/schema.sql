@@ -42,8 +42,8 @@ CREATE TABLE flyball_keep.marks (
 );
 CREATE TABLE flyball_keep.progress (job text PRIMARY KEY, version bigint, mark bigint, as_of timestamptz);
 
--- The value of now() in the latest commit of a job, for each mark that is a probe.
-CREATE TABLE flyball_keep.clocks (job text, mark bigint, clock timestamptz, PRIMARY KEY (job, mark));
+-- The value of now() in the latest commit of a job, while a mark is a probe.
+CREATE TABLE flyball_keep.clocks (job text PRIMARY KEY, clock timestamptz);
 
 CREATE FUNCTION flyball_keep.mark() RETURNS bigint LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
     AS 'INSERT INTO flyball_keep.marks DEFAULT VALUES RETURNING id';

@@ -59,8 +59,8 @@ func (j *job) write(declarations string) string {
 		"FROM flyball_keep.marks", literal(j.Name), j.Version)
 	if readsClock(declarations) {
 		progress += " WHERE at <= now()" // the job's clock may be behind that of the server
-		script += sink("flyball_clocks", "flyball_keep.clocks", "key = 'job, mark', "+shared, "SELECT "+
-			literal(j.Name)+"::text AS job, id AS mark, now() AS clock FROM flyball_keep.marks WHERE is_probe")
+		script += sink("flyball_clocks", "flyball_keep.clocks", "key = 'job', "+shared, "SELECT "+
+			literal(j.Name)+"::text AS job, max(now()) AS clock FROM flyball_keep.marks WHERE is_probe")
 	}
 	script += sink(j.progressStep(), "flyball_keep.progress", "key = 'job', after_others = true, "+shared, progress)
 

@@ -54,6 +54,9 @@ func (d *database) checkSources(ctx context.Context, c *imports.Closure, g *plan
 // isOfCollation reports whether a warning says that the database has other rules for some text than the script.
 func isOfCollation(warning string) bool { return strings.Contains(warning, ", whose collation ") }
 
+// isOfOrder reports whether that warning is about the order of the text.
+func isOfOrder(warning string) bool { return strings.Contains(warning, "which orders text by bytes") }
+
 // A setupError says that the server or the user allows no replication.
 type setupError struct{ error }
 

@@ -91,7 +91,10 @@ func (k *keeper) explainDifference(ctx context.Context, j *job, v *view) (code i
 	}
 	out := k.host.Stdout
 	if i := slices.IndexFunc(v.warnings, isOfCollation); i >= 0 {
-		fmt.Fprintf(out, "    a collation is the likely cause: %s\n    %s\n", v.warnings[i], collationRemedy)
+		fmt.Fprintf(out, "    a collation is the likely cause: %s\n", v.warnings[i])
+		if slices.ContainsFunc(v.warnings, isOfOrder) {
+			fmt.Fprintf(out, "    %s\n", collationRemedy)
+		}
 		return exitNo, nil
 	}
 	functions, err := k.db.texts(ctx, "SELECT pg_get_functiondef(unnest($1::oid[]))", v.Functions)
@@ -154,9 +157,9 @@ func (k *keeper) compareNow(ctx context.Context, j *job, v *view, locks bool) (c
 		return c, err
 	}
 	if probe != 0 {
-		const read = "SELECT clock::text FROM flyball_keep.clocks WHERE job = $1 AND mark = $2"
+		const read = "SELECT clock::text FROM flyball_keep.clocks WHERE job = $1"
 		var now string
-		if err := d.QueryRow(ctx, read, j.Name, probe).Scan(&now); err != nil {
+		if err := d.QueryRow(ctx, read, j.Name).Scan(&now); err != nil {
 			return c, fmt.Errorf("read the job's clock: %w", err)
 		}
 		query = atTime(query, now)

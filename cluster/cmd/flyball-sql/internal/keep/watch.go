@@ -20,6 +20,8 @@ type watcher struct {
 	awaited int64 // the mark at which the run has caught up, or 0
 	isLive  bool
 
+	hasMigrated bool // the stamp has changed during the run
+
 	failure  error     // of the latest revision
 	retry    time.Time // of that revision
 	recheck  time.Time // of a revision even with the same stamp, or zero
@@ -59,6 +61,7 @@ func (w *watcher) report(err error) {
 
 // adopt makes a job the present one, and reports its new problems. Their causes may go without a trace in the stamp.
 func (w *watcher) adopt(j *job) {
+	w.hasMigrated = w.hasMigrated || w.job != nil && w.job.Stamp != "" && w.job.Stamp != j.Stamp
 	before := w.problems
 	w.job, w.problems, w.recheck = j, nil, time.Time{}
 	for _, v := range j.views {
