@@ -31,6 +31,15 @@ type Auditor interface {
 	Audit() BadRows
 }
 
+// A Deferrer is an operator that can store its input during a load, and process it later in a cheaper order.
+type Deferrer interface {
+	// Defer says whether it may do so from now on, because all results that depend on it are held back.
+	Defer(may bool)
+	// CatchUp processes a part of the stored input. Unless the operator may defer, it is called before Barrier and
+	// Finish until it returns false.
+	CatchUp(out Outbox) (more bool, err error)
+}
+
 // FirstLoad is the ID of the [Fill] by which a sink gets the first result of a new flow. The sink gets no rows before
 // its last checkpoint.
 const FirstLoad = 2

@@ -9,7 +9,7 @@
 //   - A [View] shows batches without their types, to operators that are compiled once.
 //   - [Operator] does the work of one step in one subtask. Process takes a batch
 //     and emits others to an [Outbox]. An operator with more needs also implements
-//     [Opener], [Watermarker], [Barrierer], [Holder], [Finisher] or [Alarm].
+//     [Opener], [Watermarker], [Barrierer], [Holder], [Deferrer], [Finisher] or [Alarm].
 //   - [Runtime] gives an operator its state and tells it which subtask it is.
 //   - [Source], [Split] and [Reader] read records. An [Intake] takes the records
 //     from a reader and sets aside input that is not a valid record.

@@ -357,6 +357,9 @@ func (s *stage) releaseHeld(out operator.Outbox) error {
 // finish ends the input of the step. The step emits its open results before the next step finishes. After a
 // restart the step finishes again, even if its watermark was already at the end of event time.
 func (s *stage) finish() error {
+	if err := s.updateDeferral(); err != nil {
+		return err
+	}
 	if err := s.setWatermark(operator.MaxTimestamp); err != nil {
 		return err
 	}

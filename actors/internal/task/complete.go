@@ -25,6 +25,7 @@ import (
 type stageCompleteness struct {
 	completeness message.Completeness // of the output, at the latest barrier
 	hasHeld      bool                 // the step may hold the changes of several checkpoints
+	mayDefer     bool                 // see deferral.go
 	// isPartial says that a server or sink has an incomplete table.
 	isPartial bool
 	published int64 // records that it had received at the latest such barrier
@@ -123,6 +124,9 @@ func (s *stage) holdsResults() bool {
 
 // passBarrier tells the operator of a barrier, unless it must hold its results.
 func (s *stage) passBarrier() error {
+	if err := s.updateDeferral(); err != nil {
+		return err
+	}
 	if s.holdsResults() {
 		s.hasHeld = true
 		s.isPartial = s.isPartial || s.step.Served != nil && s.received > s.published
@@ -153,11 +157,16 @@ type publisher struct {
 const publishingPeriod = 100 * time.Millisecond
 
 func (p *publisher) Emit(port int, b operator.Batch) error {
+	p.report()
+	return p.stage.Emit(port, b)
+}
+
+// report tells the leader now and then that the step makes progress.
+func (p *publisher) report() {
 	if now := p.env.Clock.Mono(); now-p.reported >= int64(publishingPeriod) {
 		p.reported = now
 		p.env.SendToLeader(message.Publishing{})
 	}
-	return p.stage.Emit(port, b)
 }
 
 // publication describes the steps behind a barrier.

@@ -154,6 +154,16 @@ func (t *Task) countRestore(began int64) {
 	}
 }
 
+// stopped returns [operator.ErrStopped] once the task has to stop.
+func (t *Task) stopped() error {
+	select {
+	case <-t.stop:
+		return operator.ErrStopped
+	default:
+		return nil
+	}
+}
+
 // openOperator opens the operator of a step with the key groups and the state of cfg.
 func (t *Task) openOperator(s *stage, cfg state.Config) error {
 	e := t.env
@@ -164,21 +174,14 @@ func (t *Task) openOperator(s *stage, cfg state.Config) error {
 		State: s.state, Watermark: s.watermark, Groups: s.groups, Now: e.Clock.Now,
 		Log:   e.Log.With("flow", e.Flow, "step", s.step.Name, "subtask", t.subtask),
 		Trace: e.tracerOf(s.step.Name), Background: background{t, s}, Report: e.siteOf(s.step.Name).Report,
-		Stopped: func() error {
-			select {
-			case <-t.stop:
-				return operator.ErrStopped
-			default:
-				return nil
-			}
-		},
-		OwnsKey: t.ownsKey(), OwnWatermark: t.ownTime, CommitClock: stageClock{s},
+		Stopped: t.stopped, OwnsKey: t.ownsKey(), OwnWatermark: t.ownTime, CommitClock: stageClock{s},
 		Publishes: s.step.Publishes, IsPartial: s.isPartial || t.fill.isOn,
 		Count: func(name string, n int) { e.Counters.Add(s.step.Name, name, int64(n)) },
 	})
 	if err != nil {
 		return err
 	}
+	s.startDeferral()
 
 	schemas := s.state.Schemas()
 	for _, sc := range schemas {

@@ -22,12 +22,16 @@ func (f *Flow) group(n *rel.Node) stream {
 	}
 
 	g, closer := f.grouping(n, in, nil), in.closerOf(n.Exprs)
-	if closer == nil && f.packs(in) && g.aggregates.Pack() {
+	packs := closer == nil && f.packs(in)
+	if packs {
+		g.aggregates.Pack()
 		g.query += packed
 	}
 	s := f.step(n.At, "group", g.query+in.mode()+closer.String(), in)
 	s.members = hash(s.members, in.list("by", g.keys))
-	d := &steps.Group{Query: s.query, Aggregates: g.aggregates, IsGlobal: len(n.Exprs) == 0, Closing: closer.closing()}
+	d := &steps.Group{
+		Query: s.query, Aggregates: g.aggregates, IsGlobal: len(n.Exprs) == 0, Defers: packs, Closing: closer.closing(),
+	}
 	option := s.timed()
 	if closer == nil {
 		option = s.stores(true)

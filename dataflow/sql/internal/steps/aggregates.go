@@ -61,12 +61,8 @@ func (a *Aggregates) KeepsValues() bool {
 	return slices.ContainsFunc(a.calls, func(c call) bool { return c.isSorted || c.Distinct })
 }
 
-// Pack has the values of the calls stored in a [tree], and reports whether there are any. The step must have
-// no [Closing].
-func (a *Aggregates) Pack() bool {
-	a.isPacked = a.KeepsValues()
-	return a.isPacked
-}
+// Pack has the values of the calls stored in a [tree]. The step must have no [Closing].
+func (a *Aggregates) Pack() { a.isPacked = a.KeepsValues() }
 
 // picks reports whether a call finds its values by their ranks. It then stores no NULLs, and counts the others.
 func (a *Aggregates) picks(c *call) bool { return a.isPacked && c.Pick != nil && !c.Distinct }

@@ -4,6 +4,7 @@
 // computed from what the sources have read before that barrier. Between barriers, any order and any negative sum may
 // occur: a join pairs the new row of one side with the old row of the other. So a step either is linear in the weights,
 // or waits for the barrier to emit its results. Errors, and the results for sinks, wait for a complete barrier.
+// During a load, a relation may lack the records that an earlier step has deferred.
 //
 // The names of the states and their types are a stored format.
 package steps
@@ -18,6 +19,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
@@ -39,8 +41,15 @@ type (
 	// Update is a change of a table with a key.
 	Update = dataflow.Update[row.Row, row.Row]
 
-	context = dataflow.Context[row.Row, Change]
+	context    = dataflow.Context[row.Row, Change]
+	keyedBatch = operator.Keyed[row.Row, Change]
 )
+
+// appendRecord appends a record without an event time.
+func appendRecord(b *keyedBatch, key row.Row, c Change) {
+	b.Keys, b.Hashes = append(b.Keys, key), append(b.Hashes, Hash(key))
+	b.Values, b.Times = append(b.Values, c), append(b.Times, operator.MinTimestamp)
+}
 
 // Hash is the hash of keys.
 var Hash = must(codec.HashFor[row.Row]())

@@ -61,7 +61,7 @@ func (f *failures) open(b *state.Backend) (err error) {
 }
 
 // take removes the failures from a batch, and adds them up.
-func (f *failures) take(b *operator.Keyed[row.Row, Change]) {
+func (f *failures) take(b *keyedBatch) {
 	n := 0
 	for i, key := range b.Keys {
 		if isFailure(key) {

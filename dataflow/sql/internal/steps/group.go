@@ -13,6 +13,7 @@ type Group struct {
 	Query      string
 	Aggregates *Aggregates
 	IsGlobal   bool    // it has no keys, and so one row even without input
+	Defers     bool    // it has a [backlog]
 	Closing    Closing // may be nil
 }
 
@@ -23,7 +24,7 @@ func (d *Group) Add(in Keyed, name string, opts ...dataflow.Option) Stream {
 			Group: d, visitor: visitor{hasRoot: d.IsGlobal}, accumulator: d.Aggregates.newAccumulator(),
 			groups: dataflow.NewValue[*totals]("groups", query(d.Query)),
 		}
-	}, visited(opts)...)
+	}, deferredIf(d.Defers, opts)...)
 }
 
 type group struct {

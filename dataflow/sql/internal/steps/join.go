@@ -19,7 +19,7 @@ type Join struct {
 	Kind    rel.JoinKind
 	Columns [2][]*expr.Expr
 	Appends [2]bool
-	// IsPacked says that rows are stored in a [tree] in place of a [bag].
+	// IsPacked says that rows are stored in a [tree] in place of a [bag], and that the step has a [backlog].
 	IsPacked bool
 	// MatchesNull says for each part of the key whether NULL equals NULL.
 	MatchesNull []bool
@@ -74,7 +74,7 @@ func (d *Join) Add(left Keyed, name string, right Keyed, opts ...dataflow.Option
 			j.cond = newEvaluator(d.Cond, slices.Concat(d.Columns[:]...))
 		}
 		return j
-	}, visited(opts)...)
+	}, deferredIf(d.IsPacked, opts)...)
 }
 
 // A join emits each pair with the product of its weights. A row of an outer side is also emitted alone while the

@@ -135,7 +135,7 @@ const maxListed = 16 << 20
 
 // Process implements [operator.Operator].
 func (o *visiting) Process(port int, b operator.Batch, out operator.Outbox) error {
-	o.failures.take(b.(*operator.Keyed[row.Row, Change]))
+	o.failures.take(b.(*keyedBatch))
 	if o.v.bytes > maxListed || o.rt.State.IsCrowdedBy(o.v.bytes) {
 		o.v.unlist()
 	}
@@ -202,10 +202,9 @@ func (o *visiting) visit(why reason, keys []row.Row, out operator.Outbox) error 
 	o.v.reason = why
 	defer func() { o.v.reason = arrived }()
 	for len(keys) > 0 && o.v.err == nil {
-		b := o.pool.New().(*operator.Keyed[row.Row, Change])
+		b := o.pool.New().(*keyedBatch)
 		for ; len(keys) > 0 && len(b.Keys) < cap(b.Keys); keys = keys[1:] {
-			b.Keys, b.Hashes = append(b.Keys, keys[0]), append(b.Hashes, Hash(keys[0]))
-			b.Values, b.Times = append(b.Values, Change{Row: keys[0]}), append(b.Times, operator.MinTimestamp)
+			appendRecord(b, keys[0], Change{Row: keys[0]})
 		}
 		if err := o.Operator.Process(0, b, out); err != nil {
 			return err
