@@ -39,6 +39,7 @@ type jobStats struct {
 	isReleasing  bool      // sinks commit results that were held back
 	hasProgress  bool      // of a checkpoint since the last call of takeProgress
 	lastFailure  string    // error of the latest failed attempt; a wait overwrites it in job.Failure
+	published    time.Time // when a step has last made progress with the results of a load
 	pendingSince time.Time // start of the checkpoint under way
 	scattered    string    // the savepoints that would not survive the loss of another disk, as text; "" for none
 }
@@ -205,6 +206,13 @@ func (j *jobStats) Holding(holds []stats.Hold) {
 	j.job.Holds = holds
 }
 
+// Publishing implements [lead.Observer].
+func (j *jobStats) Publishing() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.published = time.Now()
+}
+
 // Scheduled implements [lead.Observer].
 func (j *jobStats) Scheduled(p governor.Proposal) {
 	j.mu.Lock()
@@ -267,7 +275,7 @@ func (j *jobStats) Snapshot(now time.Time, alive time.Duration) stats.Job {
 	s := j.job
 	s.Commits.Latency.Counts = slices.Clone(s.Commits.Latency.Counts)
 	if s.Checkpoints.InProgress != 0 {
-		s.Checkpoints.Pending = now.Sub(j.pendingSince)
+		s.Checkpoints.Pending = min(now.Sub(j.pendingSince), max(now.Sub(j.published), 0))
 	}
 	table, counters := j.sums()
 	s.Tasks, s.Counters, s.Checkpoints.Missing = table.tasks, counters, table.indexes(s.Checkpoints.Missing)

@@ -207,7 +207,7 @@ type Checkpoints struct {
 	Failure           string        // error of the latest failed one; "" if a later one has been completed
 	Last              Checkpoint    // the latest complete one; ID 0 if none
 	InProgress        uint64        // number of the one in progress; 0 if none
-	Pending           time.Duration // time since the one in progress began
+	Pending           time.Duration // since the one in progress began, or made progress with the results of a load
 	Missing           []int         // tasks for which it waits, as indexes in [Job.Tasks]
 	Interval          time.Duration // time from the beginning of one to the beginning of the next; 0 for none
 	Commit            PartTime      // the slowest commit of the latest one that all sinks have committed

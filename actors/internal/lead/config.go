@@ -98,6 +98,8 @@ type Observer interface {
 	Failed(checkpoint uint64, err error)
 	// Holding reports why results are held back, at the start and before each call of Durable for a new checkpoint.
 	Holding(holds []stats.Hold)
+	// Publishing reports that the checkpoint under way makes progress with the results of a load.
+	Publishing()
 	// Scheduled reports a decision about the checkpoint interval.
 	Scheduled(p governor.Proposal)
 }

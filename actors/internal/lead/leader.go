@@ -174,6 +174,7 @@ func (l *Leader) Receive(msg any) {
 		l.handleLoadEnded(m)
 	case message.Publishing:
 		l.coordinator.handlePublishing()
+		l.cfg.Observer.Publishing()
 
 		// of a commit
 	case message.Waiting:

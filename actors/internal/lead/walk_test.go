@@ -70,6 +70,7 @@ func (w *walk) Collect(context.Context) error               { return nil }
 func (w *walk) Pending(uint64, time.Time, []message.TaskID) {}
 func (w *walk) Committed(stats.PartTime)                    {}
 func (w *walk) Holding([]stats.Hold)                        {}
+func (w *walk) Publishing()                                 {}
 func (w *walk) Scheduled(governor.Proposal)                 {}
 func (w *walk) Failed(id uint64, _ error)                   { w.aborted[id] = true }
 

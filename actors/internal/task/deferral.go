@@ -38,9 +38,17 @@ func (s *stage) updateDeferral() error {
 			return err
 		}
 		out.report()
-		s.task.recordState()
-		if err := cmp.Or(s.task.stopped(), s.task.trimState()); err != nil {
+		if err := s.task.tendState(); err != nil {
 			return err
 		}
 	}
+}
+
+// tendState keeps the state within its limits while the task handles no messages.
+func (t *Task) tendState() error {
+	if err := cmp.Or(t.stopped(), t.trimState()); err != nil || !t.env.Memory.IsLimited() {
+		return err
+	}
+	t.recordState()
+	return t.env.Memory.CheckFarOver(t.size, t.chain.writeError())
 }

@@ -33,6 +33,7 @@ func (*ledger) Durable(stats.Checkpoint)                    {}
 func (*ledger) Failed(uint64, error)                        {}
 func (*ledger) Committed(stats.PartTime)                    {}
 func (*ledger) Holding([]stats.Hold)                        {}
+func (*ledger) Publishing()                                 {}
 func (*ledger) Scheduled(governor.Proposal)                 {}
 
 // growingJob has a leader and two tasks of a source that grows.

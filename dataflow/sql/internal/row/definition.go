@@ -118,7 +118,9 @@ func (t Type) HasOrder() bool { return t.Kind != JSONText && t.hasTrait(byteOrde
 func (t Type) HasText() bool { return t.hasTrait(plainText) }
 
 // LabelRemedy returns the remedy for a label that the declaration of its enum lacks.
-func LabelRemedy() string { return remedy.Say("import the schema again, or add the label to CREATE TYPE") }
+func LabelRemedy() string {
+	return remedy.Say("import the schema again, or add the label to CREATE TYPE")
+}
 
 func (d *Definition) parseLabel(label string) (Value, error) {
 	position := 1 + slices.Index(d.Labels, label)
