@@ -32,7 +32,7 @@ var (
 
 // collationDifference returns the cause and the remedy if a collation gives a use another result, or else "".
 func (c *column) collationDifference(u dynamic.Use) string {
-	const remedy = "if that matters, let the database compute the result in another column"
+	remedy := "if that matters, let the database compute the result in another column"
 	var cause string
 	switch l := c.collation; {
 	case !u.IsDerived && !c.actual.isString():
@@ -41,6 +41,7 @@ func (c *column) collationDifference(u dynamic.Use) string {
 		cause = "is nondeterministic, while the script compares text by bytes"
 	case u.Op == dynamic.Order && !ordersByBytes.MatchString(l.Order):
 		cause = "has another order than the script, which orders text by bytes"
+		remedy = `for the same order in both, write COLLATE "C" behind each text that the query orders`
 	case c.foldsCase(u) && hasOtherCases.MatchString(l.Case):
 		cause = "has other cases than the script for letters beyond ASCII"
 	default:

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -52,9 +51,6 @@ func (k *keeper) check(ctx context.Context, names []string) error {
 		}
 		for _, text := range v.warnings {
 			fmt.Fprintf(out, "    warning: %s\n", indent(text))
-		}
-		if slices.ContainsFunc(v.warnings, isOfOrder) {
-			fmt.Fprintf(out, "    %s\n", collationRemedy)
 		}
 	}
 	if setup.error != nil {

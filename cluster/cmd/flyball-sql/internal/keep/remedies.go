@@ -2,8 +2,6 @@ package keep
 
 import "github.com/flyball-stream/flyball/dataflow/remedy"
 
-const collationRemedy = `for the same order in both, write COLLATE "C" behind each text that the view orders`
-
 // adviseKeep replaces the remedies for scripts, because the user has none to edit.
 func adviseKeep() {
 	for phrase, forScripts := range remedy.Phrases {

@@ -54,20 +54,14 @@ func (d *database) checkSources(ctx context.Context, c *imports.Closure, g *plan
 // isOfCollation reports whether a warning says that the database has other rules for some text than the script.
 func isOfCollation(warning string) bool { return strings.Contains(warning, ", whose collation ") }
 
-// isOfOrder reports whether that warning is about the order of the text.
-func isOfOrder(warning string) bool { return strings.Contains(warning, "which orders text by bytes") }
-
 // A setupError says that the server or the user allows no replication.
 type setupError struct{ error }
 
-// describeSetup tells whether the server allows replication, and has the statement that the user needs for it, or "".
-const describeSetup = `
-SELECT current_setting('wal_level') = 'logical' AND current_setting('max_wal_senders') <> '0',
-	CASE WHEN rolsuper OR rolreplication OR pg_has_role(rds, 'MEMBER') THEN ''
-		WHEN rds IS NULL THEN format('ALTER ROLE %I REPLICATION', rolname)
-		ELSE format('GRANT %s TO %I', rds, rolname)
-	END
-FROM pg_roles, to_regrole('rds_replication') rds WHERE rolname = current_user`
+// allowsReplication tells whether the server and the user allow logical replication.
+const allowsReplication = `
+SELECT current_setting('wal_level') = 'logical' AND current_setting('max_wal_senders') <> '0'
+	AND (rolsuper OR rolreplication OR pg_has_role(to_regrole('rds_replication'), 'MEMBER') IS TRUE)
+FROM pg_roles WHERE rolname = current_user`
 
 // lacksIdentity is true for a table c whose updates fail while it is published.
 const lacksIdentity = `relkind IN ('r', 'p') AND relreplident <> 'f' AND NOT EXISTS (
@@ -75,16 +69,11 @@ const lacksIdentity = `relkind IN ('r', 'p') AND relreplident <> 'f' AND NOT EXI
 		AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END
 )`
 
-// explainRefusal makes a source's refusal a [setupError] if it is one. The source has then stopped at the first cause,
-// and has not looked at the tables.
+// explainRefusal makes a source's refusal a [setupError] if it is one. The source has then not looked at the tables.
 func (d *database) explainRefusal(ctx context.Context, c *imports.Closure, refusal error) error {
-	var isLogical bool
-	var grant string
-	if err := d.QueryRow(ctx, describeSetup).Scan(&isLogical, &grant); err != nil || isLogical && grant == "" {
+	var isAllowed bool
+	if err := d.QueryRow(ctx, allowsReplication).Scan(&isAllowed); err != nil || isAllowed {
 		return errors.Join(refusal, err)
-	}
-	if !isLogical && grant != "" {
-		refusal = fmt.Errorf("%w\nthe user may not use replication; run: %s", refusal, grant)
 	}
 	const query = "SELECT oid::regclass::text FROM pg_class c WHERE oid = ANY ($1) AND " + lacksIdentity
 	keyless, err := d.texts(ctx, query, relationsOf(c))

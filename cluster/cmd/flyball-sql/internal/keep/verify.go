@@ -92,9 +92,6 @@ func (k *keeper) explainDifference(ctx context.Context, j *job, v *view) (code i
 	out := k.host.Stdout
 	if i := slices.IndexFunc(v.warnings, isOfCollation); i >= 0 {
 		fmt.Fprintf(out, "    a collation is the likely cause: %s\n", v.warnings[i])
-		if slices.ContainsFunc(v.warnings, isOfOrder) {
-			fmt.Fprintf(out, "    %s\n", collationRemedy)
-		}
 		return exitNo, nil
 	}
 	functions, err := k.db.texts(ctx, "SELECT pg_get_functiondef(unnest($1::oid[]))", v.Functions)
