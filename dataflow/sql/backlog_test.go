@@ -41,7 +41,7 @@ func (l *loader) Read(ctx context.Context, in *operator.Intake[record]) error {
 // TestDrawnLoads kills, rescales and changes a flow whose steps have backlogs, and compares its results after the load.
 func TestDrawnLoads(t *testing.T) {
 	t.Parallel()
-	for seed := *from; seed < *from+uint64(max(1, *seeds/4)); seed++ {
+	for seed := *from; seed < *from+uint64(max(4, *seeds/4)); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			j := newJudge(t, drawnSchema)
 			j.sourceOf = func(r *reader) dataflow.Source[record] { return &loader{reader: r} }
