@@ -259,7 +259,7 @@ stress/postgres-sink: ## Write two tables through N (500) faults, and wait for a
 
 stress/sql: ## Compare N (100) drawn runs of 20 queries with PostgreSQL, and move money 10 million times; needs POSTGRES_URL
 	CGO_ENABLED=1 go test -C dataflow/sql $(RACE) -count=1 -timeout 0 ./...
-	go test -C dataflow/sql -count=1 -timeout 0 -v -run 'TestDrawnQueries|TestTime|TestInternalConsistency' . \
+	go test -C dataflow/sql -count=1 -timeout 0 -v -run 'TestDrawn|TestTime|TestInternalConsistency' . \
 		-seeds=$(or $(N),100) -from=$(SEED) -transfers=10000000 $(FLAGS)
 
 stress/consistency: ## Move money between accounts through N (500) kills, and look for a total other than 0
