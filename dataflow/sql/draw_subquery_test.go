@@ -4,7 +4,7 @@ package sql_test
 func init() {
 	for symbol, forms := range map[string][]string{
 		"loose": {"<on>", "@.b <op> ^.a", "(<equal> OR <test ^ @>)", "@.n IS DISTINCT FROM ^.n AND @.s = ^.s"},
-		"near":  {"t1", "t2", "s1", "s2", "<from>", "<from>", "(<dependent % ^>)"},
+		"near":  {"<table>", "<table>", "<table>", "<table>", "<from>", "<from>", "(<dependent % ^>)"},
 		"dependent": {
 			"SELECT <all> FROM <near> @ WHERE <loose>",
 			"SELECT <both> FROM <near> @ WHERE <loose>",

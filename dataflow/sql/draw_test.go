@@ -132,7 +132,7 @@ var symbol = regexp.MustCompile(`<([a-z]+)(?: (\w+) (\w+))?>`)
 
 func (d *drawer) expand(name, inner, outer string) string {
 	switch {
-	case name == "from" && (d.queries <= 0 || d.IntN(2) == 0):
+	case name == "table", name == "from" && (d.queries <= 0 || d.IntN(2) == 0):
 		return d.pick(d.tables...)
 	case name == "from":
 		return "(" + d.expand("query", "", "") + ")"

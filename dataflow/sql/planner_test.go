@@ -76,6 +76,17 @@ func TestClockInSubquery(t *testing.T) {
 	}
 }
 
+// TestNewReaderOfRanking adds a query on a table that ranks all rows of a stream.
+func TestNewReaderOfRanking(t *testing.T) {
+	script := schema + keyed("ranks", "SELECT k, rank() OVER (ORDER BY v) FROM u")
+	w := started(t, script)
+	w.add("u", "a|1", "b|3")
+	w.must(w.catchUp(0))
+	w.deploy(script + keyed("best", "SELECT k, rank FROM ranks WHERE rank <= 2"))
+	w.add("u", "c|2")
+	w.expect("best", "a|1", "c|2")
+}
+
 // TestChangeOfPlan changes the planner, and then gives an inlined view a second reader.
 func TestChangeOfPlan(t *testing.T) {
 	script := schema + "CREATE VIEW pairs AS SELECT k, a.v, b.v AS w FROM t a JOIN t b USING (k);" +

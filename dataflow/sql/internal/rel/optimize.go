@@ -93,13 +93,13 @@ func (o *optimizer) isCopied(v *View) bool {
 		q := v.Query
 		q.Node = (&optimizer{Planner: o.Planner}).push(q.Node, nil)
 		v.optimized = &q
+		v.IsSettled = v.IsSettled || o.isWritten(v) && o.ranksAllRows(v)
 	}
 	hasState := v.optimized.Node.Has(func(n *Node) bool {
 		return !slices.Contains([]Kind{Unit, Scan, Ref, Filter, Map, Expand}, n.Kind) &&
 			(n.Kind != Window || n.Windows.Func == "session")
 	})
-	return !hasState ||
-		!v.IsSettled && v.optimized.Node.Has(func(n *Node) bool { return n.Kind == Top && n.Limit == NoLimit })
+	return !hasState || !v.IsSettled && v.optimized.Node.Has(isUnlimited)
 }
 
 // throughMap divides conditions into those that can precede a Map, and the others. Only columns are substituted, so
@@ -270,6 +270,9 @@ func (p *Planner) prune(n *Node, needed Columns) {
 		*n = *n.In[0]
 	}
 	n.Needed = needed
+	if p.isTrial && len(n.In) == 0 {
+		return
+	}
 	switch n.Kind {
 	case Scan:
 		for i := range n.Source.Columns {

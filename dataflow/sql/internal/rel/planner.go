@@ -21,6 +21,7 @@ type Planner struct {
 	NewColumn func(row.Kind) *expr.Expr
 
 	isStored map[*View]bool
+	isTrial  bool // prune leaves sources and other views as they are
 }
 
 // rewrites reports whether the rules of planner 2 apply to a tree.
@@ -46,8 +47,12 @@ func (p *Planner) isStream(n *Node) bool {
 // inlines reports whether a view becomes a part of its only reader, and so stores only what that needs. A view that is
 // written as a table does not, so that its steps stay when it gets another reader.
 func (p *Planner) inlines(v *View) bool {
-	isWritten := slices.ContainsFunc(p.Sinks, func(s *Sink) bool { return s.Name == v.Name })
-	return v.Refs == 1 && p.Sinks != nil && !isWritten && p.rewrites(v.Node)
+	return v.Refs == 1 && p.Sinks != nil && !p.isWritten(v) && p.rewrites(v.Node)
+}
+
+// isWritten reports whether a view is the query of a sink.
+func (p *Planner) isWritten(v *View) bool {
+	return slices.ContainsFunc(p.Sinks, func(s *Sink) bool { return s.Name == v.Name })
 }
 
 // column returns a new column of a type.
