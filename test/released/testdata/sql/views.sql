@@ -25,7 +25,7 @@ CREATE TABLE rolled_up WITH (connector = 'file', path = 'out/rolled_up.csv', cha
   SELECT v % 3 AS rest, count(DISTINCT v), min(v), max(v::text), json_agg(k ORDER BY k) FROM b GROUP BY ROLLUP (1);
 
 CREATE TABLE above WITH (connector = 'file', path = 'out/above.csv', changes = 'weights') AS
-  SELECT n FROM a WHERE v > (SELECT avg(v) FROM b);
+  SELECT n FROM b WHERE v > (SELECT avg(v) FROM b);
 
 CREATE TABLE correlated WITH (connector = 'file', path = 'out/correlated.csv', changes = 'weights') AS
   SELECT k, ARRAY(SELECT n FROM a WHERE a.k < b.k ORDER BY v, n LIMIT 2) AS least FROM b;
