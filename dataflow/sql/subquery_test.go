@@ -116,6 +116,21 @@ func TestFunctionsAreRefusedAtTheirCalls(t *testing.T) {
 	}
 }
 
+// TestSubqueryOnOrderedView has a dependent join on a view whose sort column is hidden, with and without a use of that.
+func TestSubqueryOnOrderedView(t *testing.T) {
+	t.Parallel()
+	const (
+		view  = "CREATE VIEW lowest AS SELECT id FROM t ORDER BY v LIMIT 2;"
+		query = "SELECT id, ARRAY(SELECT v FROM t WHERE t.id > l.id ORDER BY v) AS later FROM lowest l"
+	)
+	for text, want := range map[string][]string{query: {"2|{1}", "3|{}"}, query + " LIMIT 1": {"3|{}"}} {
+		w := newWorld(t)
+		w.start(schema + view + sinkOf("q", text))
+		w.add("t", "1|a|3", "2|a|2", "3|a|1")
+		w.expect("q", want...)
+	}
+}
+
 func TestOverloadOfBuiltin(t *testing.T) {
 	w := started(t, schema+`CREATE FUNCTION public.round(x float8, n int) RETURNS numeric
 		RETURN -round(x::numeric, n);`+

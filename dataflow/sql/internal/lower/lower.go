@@ -111,7 +111,7 @@ func (f *Flow) view(n *rel.Node) stream {
 		s = f.lower(f.hoistClock(n.View.Optimized().Node))
 		f.views[n.View], f.owner = s, owner
 	}
-	output, values := &rel.Node{Kind: rel.Map}, n.View.Outputs()
+	output, values := &rel.Node{Kind: rel.Map}, n.View.SharedOutputs()
 	for i, column := range n.New {
 		if n.Needed[column.Column] {
 			output.New, output.Exprs = append(output.New, column), append(output.Exprs, values[i])

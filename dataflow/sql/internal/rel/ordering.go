@@ -5,6 +5,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
 // An Ordering is the order in which PostgreSQL would hand the rows of a query to the one around it. No step keeps rows
@@ -58,6 +59,18 @@ func (v *View) stored() Columns {
 		return ColumnsOf(v.Outputs()...)
 	}
 	return ColumnsOf(v.Exprs...)
+}
+
+// SharedOutputs is Outputs for a reader of the view's steps. Hidden columns that these lack are NULL: the input of a
+// dependent join stores the order of its rows, even if nothing reveals it.
+func (v *View) SharedOutputs() []*expr.Expr {
+	all, stored := v.Outputs(), v.stored()
+	for i, e := range all {
+		if !stored.Cover(e) {
+			all[i] = expr.Const(row.Value{}, e.Type, e.At)
+		}
+	}
+	return all
 }
 
 // Collects reports whether the result of a call shows the order of its rows.
