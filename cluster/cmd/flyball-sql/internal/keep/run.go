@@ -97,8 +97,8 @@ func (w *watcher) start(ctx context.Context, names []string) error {
 	}
 	w.adopt(j)
 	for _, v := range j.views {
-		if slices.ContainsFunc(v.warnings, isOfCollation) {
-			w.host.Warn(v.Target.SQL + " may differ from its view by a collation; keep -check says more")
+		if i := slices.IndexFunc(v.warnings, isOfCollation); i >= 0 {
+			w.host.Warn(v.Target.SQL + " may differ from its view: " + v.warnings[i])
 		}
 	}
 	return w.announce(ctx)
