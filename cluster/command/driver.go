@@ -19,7 +19,7 @@ type Driver struct {
 	// Examples has lines for the help text, in which PROG stands for the program.
 	Examples string
 	// Run executes the command. Ctx ends when the program is interrupted.
-	Run func(ctx context.Context, h *Host, args []string) error
+	Run func(ctx context.Context, h Host, args []string) error
 }
 
 // An ExitError ends the program with another code than [ExitFailure].
@@ -41,30 +41,45 @@ func (a *app) driverCommand(d Driver) *cli.Command {
 			ctx, done := a.interruptible(ctx)
 			defer done()
 			a.isDriven = true
-			return d.Run(ctx, &Host{a.Stdout, a, cmd}, cmd.Args().Slice())
+			return d.Run(ctx, driverHost{a, cmd}, cmd.Args().Slice())
 		},
 	}
 }
 
 // A Host is the program as a [Driver] sees it. Only Say and Warn may be called during Run.
-type Host struct {
-	// Stdout gets the results of the command.
-	Stdout io.Writer
+type Host interface {
+	// Stdout returns the writer for the results of the command.
+	Stdout() io.Writer
+	// Flag returns the value of one of run's flags, or "" if neither the command line nor the environment sets it.
+	Flag(name string) string
+	// SetFlags sets some of run's flags, and checks that all fit together.
+	SetFlags(values map[string]string) error
+	// Run runs a script until it fails, the user stops it, or ctx ends. It may be called again.
+	Run(ctx context.Context, file, text string) error
+	// Say prints a message, unless -quiet is set.
+	Say(format string, args ...any)
+	// Warn prints warnings.
+	Warn(texts ...string)
+	// Confirm returns an error if a user at a terminal does not answer a question with yes.
+	Confirm(question string) error
+}
 
+// driverHost implements [Host]. If [Options] reached its fields, each user's package would compile their generic types.
+type driverHost struct {
 	app *app
 	cmd *cli.Command
 }
 
-// Flag returns the value of one of run's flags, or "" if neither the command line nor the environment sets it.
-func (h *Host) Flag(name string) string {
+func (h driverHost) Stdout() io.Writer { return h.app.Stdout }
+
+func (h driverHost) Flag(name string) string {
 	if p := selectParams(h.app.settingFlags, name)[0]; len(p.given) > 0 {
 		return p.String()
 	}
 	return ""
 }
 
-// SetFlags sets some of run's flags, and checks that all fit together.
-func (h *Host) SetFlags(values map[string]string) error {
+func (h driverHost) SetFlags(values map[string]string) error {
 	for name, value := range values {
 		if err := selectParams(h.app.settingFlags, name)[0].Set(value); err != nil {
 			return err
@@ -77,23 +92,19 @@ func (h *Host) SetFlags(values map[string]string) error {
 	return err
 }
 
-// Run runs a script until it fails, the user stops it, or ctx ends. It may be called again.
-func (h *Host) Run(ctx context.Context, file, text string) error {
+func (h driverHost) Run(ctx context.Context, file, text string) error {
 	if err := h.app.setArguments([]string{script.FileFlag + "=" + file, script.TextFlag + "=" + text}); err != nil {
 		return err
 	}
 	return h.app.run(ctx, h.cmd)
 }
 
-// Say prints a message, unless -quiet is set.
-func (h *Host) Say(format string, args ...any) {
+func (h driverHost) Say(format string, args ...any) {
 	if !h.app.settings.Quiet {
 		h.app.printf(format, args...)
 	}
 }
 
-// Warn prints warnings.
-func (h *Host) Warn(texts ...string) { h.app.warn(texts...) }
+func (h driverHost) Warn(texts ...string) { h.app.warn(texts...) }
 
-// Confirm returns an error if a user at a terminal does not answer a question with yes.
-func (h *Host) Confirm(question string) error { return h.app.confirm(question) }
+func (h driverHost) Confirm(question string) error { return h.app.confirm(question) }

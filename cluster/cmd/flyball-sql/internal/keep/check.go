@@ -28,7 +28,7 @@ func (k *keeper) check(ctx context.Context, names []string) error {
 		return err
 	}
 	j := cmp.Or(findJob(jobs, cmp.Or(k.jobName, defaultJob)), &job{Publication: k.Publication})
-	out, refused := k.host.Stdout, 0
+	out, refused := k.host.Stdout(), 0
 	var setup setupError
 	for _, v := range views {
 		var why error

@@ -44,7 +44,7 @@ func Driver() command.Driver {
 	return command.Driver{
 		Name: "keep", Args: "URL [VIEW]...", Usage: "keep views of PostgreSQL current, as tables in their database",
 		Flags: f, Examples: examples,
-		Run: func(ctx context.Context, h *command.Host, args []string) error {
+		Run: func(ctx context.Context, h command.Host, args []string) error {
 			k := &keeper{flags: *f, host: h, jobName: h.Flag("job"), db: database{address: args[0]}}
 			return k.execute(ctx, args[1:])
 		},
@@ -54,7 +54,7 @@ func Driver() command.Driver {
 // A keeper executes one command line.
 type keeper struct {
 	flags
-	host    *command.Host
+	host    command.Host
 	jobName string // "" if the user has named none
 	db      database
 }

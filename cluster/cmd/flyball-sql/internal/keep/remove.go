@@ -26,7 +26,7 @@ func (k *keeper) remove(ctx context.Context, names []string) error {
 		}
 		chosen, err := k.choose(ctx, jobs, names)
 		if err == nil && len(chosen) == 0 {
-			fmt.Fprintln(k.host.Stdout, "there is no table to remove")
+			fmt.Fprintln(k.host.Stdout(), "there is no table to remove")
 			return d.atomically(ctx, func() error { return d.uninstall(ctx) }) // after a kill during the first start
 		}
 		for _, j := range jobs {
@@ -54,7 +54,7 @@ func (k *keeper) removeViews(ctx context.Context, jobs []*job, j *job, views []*
 		return err
 	}
 
-	out := k.host.Stdout
+	out := k.host.Stdout()
 	for _, v := range views {
 		fmt.Fprintf(out, "removed %s\n", cmp.Or(v.Target.SQL, v.Name))
 		if v.Source.OID == 0 {

@@ -61,7 +61,7 @@ func (k *keeper) verifyView(ctx context.Context, j *job, v *view) (code int, err
 	if j, v, err = k.db.awaitRevision(ctx, j, v); err != nil {
 		return 0, err
 	}
-	out := k.host.Stdout
+	out := k.host.Stdout()
 	if v.Problem != "" {
 		fmt.Fprintf(out, "%s no longer follows its view: %s\n", cmp.Or(v.Target.SQL, v.Name), indent(v.Problem))
 		return exitNo, nil
@@ -89,7 +89,7 @@ func (k *keeper) explainDifference(ctx context.Context, j *job, v *view) (code i
 	if err := k.chooseInput(ctx, nil, j, v); err != nil {
 		return 0, err
 	}
-	out := k.host.Stdout
+	out := k.host.Stdout()
 	if i := slices.IndexFunc(v.warnings, isOfCollation); i >= 0 {
 		fmt.Fprintf(out, "    a collation is the likely cause: %s\n", v.warnings[i])
 		return exitNo, nil
