@@ -18,6 +18,9 @@ func (s Store) hasIdentity() bool { return secret.Ref(s.AccessKey).IsIdentity() 
 func (s Store) identityKeys(login *remote.Login) keySource {
 	get := func(ctx context.Context, _ string) (credentials.Value, error) {
 		c, err := secret.Ref(s.AccessKey).Credential(ctx, secret.Target{Service: secret.Objects, Region: s.Region})
+		if err == nil && (c.ID == "" || c.Secret == "") { // the request would be anonymous, and be denied for good
+			err = fmt.Errorf("%s has given an empty key; check its provider", s.AccessKey)
+		}
 		if err != nil && !operator.IsUnavailable(err) {
 			err = login.Refused(err)
 		}

@@ -84,6 +84,7 @@ func TestRotatedSecret(t *testing.T) {
 		"empty":            {"", "the keys of flyball", false},
 		"missing":          {missing, "the keys of flyball", false},
 		"wrong identity":   {"other", "refuses the login", true},
+		"empty identity":   {"", "the keys of iam:file", true},
 		"missing identity": {missing, "the keys of iam:file", true},
 	} {
 		t.Run(name, func(t *testing.T) {
