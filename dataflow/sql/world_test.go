@@ -33,7 +33,7 @@ type world struct {
 	job  *actors.Job
 	done chan error
 	stop context.CancelFunc
-	// sourceOf returns the source of a table.
+	// sourceOf, if not nil, returns the source of a table.
 	sourceOf func(*reader) dataflow.Source[record]
 
 	mu       sync.Mutex
@@ -69,7 +69,6 @@ type transaction struct {
 func newWorld(t *testing.T) *world {
 	w := &world{t: t, changed: make(chan struct{}), logs: map[string][]event{}, tables: map[string]*connector.Table{}}
 	w.cfg = actors.Config{Dir: t.TempDir(), Parallelism: 2, CheckpointInterval: 5 * time.Millisecond}
-	w.sourceOf = func(r *reader) dataflow.Source[record] { return r }
 	t.Cleanup(w.kill)
 	return w
 }
@@ -289,8 +288,11 @@ func (w *world) clear(table string) {
 
 func (w *world) Read(g *dataflow.Graph, t *connector.Table) (connector.Source, error) {
 	w.tables[t.Name] = t
-	in := dataflow.Read(g, t.Step, w.sourceOf(&reader{w: w, t: t}),
-		connector.ReadOptions(t, func(r record) row.Row { return r.Row })...)
+	var source dataflow.Source[record] = &reader{w: w, t: t}
+	if w.sourceOf != nil {
+		source = w.sourceOf(&reader{w: w, t: t})
+	}
+	in := dataflow.Read(g, t.Step, source, connector.ReadOptions(t, func(r record) row.Row { return r.Row })...)
 	dataflow.Write(in, t.Step+"/read", &writer{w: w, table: t.Name})
 	if t.Key == nil {
 		return connector.Source{Rows: new(dataflow.Map(in, t.Step+"/row", func(r record) row.Row {
