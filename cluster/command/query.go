@@ -15,7 +15,7 @@ var flagsOfJob = []string{
 	"state", "job", "copies-url", "copies-lag", "standby", "from", "from-label", "reread", "spill-dir", "http",
 }
 
-// isolateQuery makes the run of a query a job of its own, without state. The environment may be that of the script's
+// isolateQuery makes the run of a query a separate job, without state. The environment may belong to the script's
 // job, as in its container, so variables for these flags are ignored.
 func (a *app) isolateQuery() error {
 	for _, p := range selectParams(a.settingFlags, flagsOfJob...) {
@@ -28,7 +28,7 @@ func (a *app) isolateQuery() error {
 				p.name)
 		}
 	}
-	if a.signals { // a closed pipe must not end the process before its sources have released what services keep
+	if a.signals { // a closed pipe must not end the process before its sources have released their slots and groups
 		signal.Ignore(syscall.SIGPIPE)
 	}
 	a.settings.Job = "query-" + strings.ToLower(rand.Text()[:8])

@@ -63,7 +63,7 @@ type scriptFlags struct {
 	Expand   bool   `help:"print the script with the declarations that it imports, and no plan"`
 }
 
-// scriptFlagsOf returns those of these flags that a command has.
+// scriptFlagsOf returns the script flags of a command.
 func (a *app) scriptFlagsOf(command string) []*param {
 	var names []string
 	if a.language.WithQuery != nil && (command == "run" || command == "plan") {

@@ -23,7 +23,7 @@ const (
 // omit them from their API versions, close the connection, or do not answer. So the caller must take each error for
 // "unknown".
 //
-// The request has a client of its own. Answers on a connection come in order, so a missing one would block the
+// The request has a separate client. Answers on a connection come in order, so a missing one would block the
 // requests behind it, and a closed connection would be reported as an outage.
 func advise[T any](
 	ctx context.Context, c Cluster, request func(context.Context, *kgo.Client) (T, error),

@@ -90,7 +90,7 @@ func (r *reader) checkBeforeMark(b *binding, kind byte) error {
 	return err
 }
 
-// checkOrigin has a table read again if the current change is of a partition that has come and gone between two checks.
+// checkOrigin schedules a reread if the current change is of a partition that has come and gone between two checks.
 // Before the first change of a partition, the server describes its table and then the partition.
 func (r *reader) checkOrigin(b *binding) error {
 	oid := r.stream.described

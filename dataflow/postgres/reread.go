@@ -31,7 +31,7 @@ func (r *reader) restart(f *followed, from position.LSN, why string) {
 	r.at.Changed()
 }
 
-// restartBehind has a table read again after the current transaction, and after those from before the session.
+// restartBehind schedules a reread after the current transaction, and after those from before the session.
 func (r *reader) restartBehind(b *binding, why string) {
 	r.restart(b.followed, max(r.stream.commit+1, position.LSN(r.session.identity.XLogPos)), why)
 }

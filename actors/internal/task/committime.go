@@ -13,7 +13,7 @@ import (
 // its input, with the time. The tasks that read it pass that time to their operators.
 //
 // Invariant: all readers of a clock get the same time for a barrier, and each checkpoint and commit saves it. The clock
-// stands still during a fill. So steps that are filled agree with those that keep their state, and these emit nothing.
+// stands still during a fill. So backfilled steps agree with the steps that keep their state, which emit nothing.
 //
 // A time in records would count as input, and no job with a clock would ever be idle.
 

@@ -29,7 +29,7 @@ CREATE MATERIALIZED VIEW daily AS
 	SELECT region, day, count(*), sum(price) FROM sales JOIN customers c ON c.id = customer GROUP BY 1, 2;
 CREATE UNIQUE INDEX ON daily (region, day)`
 
-// TestKeepSpeed logs how long an application waits to read its own write, beside 100 transactions a second:
+// TestKeepSpeed logs how long an application waits to read its own write, at 100 transactions a second:
 //
 //	go test -run TestKeepSpeed -v . -long -orders 1000000
 func TestKeepSpeed(t *testing.T) {

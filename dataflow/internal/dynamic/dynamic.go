@@ -31,7 +31,7 @@ type Table struct {
 	Copies func(row string) int64
 	// IsKeyDerived says that the key of a sink, or its lack, follows from the query.
 	IsKeyDerived bool
-	// CreatesTable and CreatesIndex say what a sink creates if it is missing.
+	// CreatesTable and CreatesIndex allow a sink to create a missing table or index.
 	CreatesTable, CreatesIndex bool
 	// KeysChange says that a source reads the table again if the change of a key leaves out a value.
 	KeysChange bool

@@ -66,7 +66,7 @@ func (w *walker) procedure() {
 	}
 }
 
-// looseName adds the name that begins with a token outside of a query, if it is that of a type or a function.
+// looseName adds the name that begins with a token outside of a query, if it names a type or a function.
 func (w *walker) looseName(i int, isType bool) {
 	path, next := []string{w.word(i)}, w.kind(i+1)
 	if next == dot {

@@ -76,17 +76,17 @@ func Literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "'
 type Reference struct {
 	Name Name
 	// Qualifiers has the places of the schema with its dot. The first is that before the name itself, and may be
-	// empty. The others are those of schema.table.column.
+	// empty. The others come from schema.table.column.
 	Qualifiers []Span
 	// Arguments is the number of a call's arguments, or -1 if it is unknown.
 	Arguments int
 	// IsOnly says that the table has ONLY before it, and IsWritten that it is the target of an INSERT.
 	IsOnly, IsWritten bool
 
-	aliases []string // its own, and those of the joins around it
+	aliases []string // of the table and of the joins around it
 	columns []string // names that may be its columns
 	rows    []string // names that stand for its whole row, unless they are columns
-	leading int      // so many of its first columns are used by their positions
+	leading int      // the number of leading columns that are used by position
 	isWhole bool
 }
 

@@ -50,11 +50,11 @@ const (
 type Statement struct {
 	Span
 	Verb Verb
-	// Name is that of the setting, or of the object that the statement creates.
+	// Name names the setting, or the object that the statement creates.
 	Name Name
 	// References has the names that it uses, in the order of the text.
 	References []*Reference
-	// Options are those of Import, CreateTable or CreateAs. The server of the first is the option connector.
+	// Options belong to Import, CreateTable or CreateAs. The server of the first is the option connector.
 	Options *connector.Options
 	// OptionsErr is a mistake in them, such as a secret. They are left out then.
 	OptionsErr error

@@ -17,7 +17,7 @@ type walker struct {
 	found  []*Reference
 }
 
-// A scope has the names that a part of a query sees, beside those of its parent.
+// A scope has the names that a part of a query sees, in addition to its parent's.
 type scope struct {
 	parent *scope
 	ctes   []string
@@ -153,7 +153,7 @@ func addAlias(tables []*Reference, a *ast.Alias) {
 	}
 }
 
-// table adds a table to s. It returns nil if the name is that of a query of WITH.
+// table adds a table to s. It returns nil if the name refers to a CTE.
 func (w *walker) table(name Name, offset int32, s *scope) *Reference {
 	if name.Schema == "" && s.hasCTE(name.Name) {
 		return nil

@@ -2,12 +2,12 @@
 //
 // It creates a database with the tables and the two views of schema.sql, on the server of $POSTGRES_URL. That must run
 // on Linux, and the user must be a superuser. Each round refreshes both views, refreshes them concurrently, and runs
-// keep until their tables have rows, which must be those of the views. Further arguments are flags of keep:
+// keep until their tables have rows, which must equal the views. Further arguments are flags of keep:
 //
 //	make measure NAME=views FLAGS='-scale 10 -rounds 1 -- -memory 1GiB -disk 20GiB -state out/views/state'
 //
-// A refresh runs without parallel workers, so that its CPU time is that of one process. The server's time for keep is
-// that of its sessions, as last seen. Neither includes the server's background processes.
+// A refresh runs without parallel workers, so that one process has all its CPU time. The server's time for keep is
+// the sum over its sessions, as last seen. Neither includes the server's background processes.
 package main
 
 import (

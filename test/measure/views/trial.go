@@ -23,7 +23,7 @@ type trial struct {
 
 type result struct{ Refresh, Concurrently, Keep, Server cost }
 
-// A cost has seconds and bytes. Those that are not measured are 0.
+// A cost has seconds and bytes. Fields that are not measured are 0.
 type cost struct{ CPU, Elapsed, Peak float64 }
 
 func (t trial) String() string { return fmt.Sprint(t.Orders, " orders") }

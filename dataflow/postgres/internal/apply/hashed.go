@@ -10,7 +10,7 @@ import (
 
 // Hashed keys
 //
-// Nobody has promised that a derived key fits a unique index: it may be too long, lack an order as json does, or change
+// A derived key need not fit a unique index: it may be too long, lack an order as json does, or change
 // with the query. So its rows are found by an index on a hash, and changed by their ctid. That index is not unique. A
 // fill removes the duplicates that the table has had before.
 //
@@ -49,7 +49,7 @@ func (p *Plan) describeHashes(ctx context.Context, conn *pgx.Conn) error {
 	var b pgx.Batch
 	p.hashings = make([]hashing, p.keys)
 	for i, k := range p.key {
-		p.key[i].collate = "" // that of a unique index
+		p.key[i].collate = "" // it came from a unique index
 		b.Queue(describeHashing, k.Base).QueryRow(func(row pgx.Row) error { return row.Scan(&p.hashings[i]) })
 	}
 	if err := conn.SendBatch(ctx, &b).Close(); err != nil {

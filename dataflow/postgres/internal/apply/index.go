@@ -19,7 +19,7 @@ import (
 // A hashIndex is the index for hashed keys. Its name has a digest of its expression, by which it is recognized, and the
 // OID of the table, which makes it unique.
 type hashIndex struct {
-	definition string   // what follows CREATE INDEX; "" if it exists
+	definition string   // the text after CREATE INDEX; "" if it exists
 	outdated   []string // the indexes for other keys
 	isOwner    bool     // the user may create and drop them
 }

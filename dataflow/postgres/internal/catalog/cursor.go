@@ -19,7 +19,7 @@ type Cursor struct {
 	conn     *pgconn.PgConn
 }
 
-// OpenCursor returns a cursor for some columns of a table. Its query is like that of [ReadRange].
+// OpenCursor returns a cursor for some columns of a table. Its query resembles the query of [ReadRange].
 func OpenCursor(ctx context.Context, conn *pgconn.PgConn, t *Table, columns []schema.Column) (*Cursor, error) {
 	declare := fmt.Sprintf("DECLARE flyball_rows NO SCROLL CURSOR WITH HOLD FOR SELECT pg_current_snapshot()::text%s "+
 		"UNION ALL SELECT NULL, %s FROM %s", strings.Repeat(", NULL", len(columns)), schema.List(columns), t.SQL)

@@ -96,7 +96,7 @@ WHERE (pubupdate OR pubdelete) AND (puballtables OR r.oid IS NOT NULL OR (p.oid,
 const findNarrow = findPublication + `
 	AND (to_jsonb(r) ->> 'prattrs' IS NOT NULL OR $2 AND to_jsonb(p) ->> 'pubgencols' <> 's')`
 
-// findShared has such a publication whose name is not that of a source's own.
+// findShared has such a publication unless its name shows that a source created it.
 const findShared = findPublication + ` AND NOT starts_with(pubname, 'flyball_')`
 
 // findPublications sets [Table.Narrow] and [Table.Shared].

@@ -23,7 +23,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
-// A Sample is the size of a sample: the first rows of up to so many files, and about so many in all.
+// A Sample is the size of a sample: the maximum number of files, and the approximate number of rows.
 type Sample struct{ Files, Rows int }
 
 // A LineSampler passes a sample of a table's files to a decoder, one file after the other.
@@ -105,7 +105,7 @@ func kindOfNumber(text string) row.Kind {
 	return row.Text
 }
 
-// isCode reports whether digits begin as those of postal codes and telephone numbers do, and no number does.
+// isCode reports whether digits begin like a postal code or a telephone number, and unlike a quantity.
 func isCode(text string) bool {
 	return len(text) > 1 && (text[0] == '+' || text[0] == '0' && text[1] >= '0' && text[1] <= '9')
 }

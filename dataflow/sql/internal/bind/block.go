@@ -26,7 +26,7 @@ type block struct {
 	variables map[expr.ID]*expr.Expr // the values of the columns, in the outermost block of a function
 	phrases   []phrase
 
-	references func() map[reference]bool // those of the query that may be whole rows
+	references func() map[reference]bool // the query's references that may be whole rows
 
 	// The expression that is being bound.
 	clause string

@@ -15,7 +15,7 @@ import (
 // partitions. If the own order is no prefix, there are none: PostgreSQL sorts again, and keeps no order of ties.
 func (b *block) inherited(what string, at fault.Pos, partition []*expr.Expr, own []rel.Sort) []rel.Sort {
 	o := b.ordering
-	mayBeLocal := b.aggregates != nil && isLocal(b.node) // such an aggregate keeps the order by itself
+	mayBeLocal := b.aggregates != nil && isLocal(b.node) // such an aggregate preserves the order
 	if !o.Exists() && len(own) == 0 && !mayBeLocal && b.knowsAllOrders() {
 		return b.ordinals(b.node)
 	}
@@ -56,7 +56,7 @@ func (c *Catalog) canFollow(o rel.Ordering, what string, at fault.Pos) bool {
 	return o.LostIn == ""
 }
 
-// orderOf returns the order of a query's rows for an operator that has none of its own.
+// orderOf returns the order of a query's rows for an operator without ORDER BY.
 func (c *Catalog) orderOf(q rel.Query, what string, at fault.Pos) []rel.Sort {
 	c.markUsed(q.Ordering)
 	if !c.canFollow(q.Ordering, what, at) {

@@ -154,7 +154,7 @@ func (d *domain) pushUnion(n *rel.Node) (*rel.Node, []*expr.Expr) {
 }
 
 // pushJoin gives the domain to the inputs that read it, and to those whose rows stay without a match. A dependent join
-// passes the values on to its right input by itself.
+// passes the values on to its right input.
 func (d *domain) pushJoin(n *rel.Node) (_ *rel.Node, columns []*expr.Expr) {
 	inputs := slices.Clone(n.In)
 	takes := apply(inputs, func(in *rel.Node) bool { return n.Join == rel.Full || !isDependent(n) && in.Free() != nil })

@@ -60,7 +60,7 @@ func (b *block) overload(call *ast.FuncCall) (*function, []*expr.Expr) {
 	return nil, args
 }
 
-// withBuiltins adds the built-in signatures of a name to those of the script. Of two equal ones PostgreSQL takes the
+// withBuiltins adds the built-in signatures of a name to the script's overloads. Of two equal ones PostgreSQL takes the
 // built-in. Planner 1 takes the other, which may be older.
 func (c *Catalog) withBuiltins(own []*builtin.Signature, name string) []*builtin.Signature {
 	first, second := own, builtin.All()[name]
@@ -156,7 +156,7 @@ func (c *Catalog) elementOf(f *function, args []*expr.Expr) row.Type {
 	return c.x.Common("argument", f.at, all...).Bare()
 }
 
-// parameterType returns the type of a parameter or a result, given that of anyelement.
+// parameterType returns the type of a parameter or a result, given the type bound to anyelement.
 func (c *Catalog) parameterType(t *ast.TypeName, element row.Type) row.Type {
 	switch {
 	case polymorphic[declaredName(t.Names)]:

@@ -222,7 +222,7 @@ func (b *block) setCalls() []*deferred {
 	return slices.DeleteFunc(slices.Clone(b.deferred), func(d *deferred) bool { return d.part != setCalls })
 }
 
-// zip returns a function with the rows of several side by side. Those that end early are padded with NULLs.
+// zip returns a function with the rows of several side by side. Functions that end early are padded with NULLs.
 func zip(sets ...*expr.Set) *expr.Set {
 	if len(sets) == 1 {
 		return sets[0]

@@ -44,7 +44,7 @@ func StepName(name string) string {
 	return name
 }
 
-// relationOf returns the rows of a name in FROM. A name with a schema is never that of a query of WITH.
+// relationOf returns the rows of a name in FROM. A name with a schema never refers to a CTE.
 func (b *block) relationOf(r *ast.RangeVar) rel.Query {
 	if r.Schemaname != "" {
 		b = b.block(nil)

@@ -14,7 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
 )
 
-// Each subquery has columns of its own, so two with the same text are not equal expressions. They are twins. GROUP BY
+// Each subquery has its own columns, so two with the same text are not equal expressions. They are twins. GROUP BY
 // and DISTINCT take a twin for its like, but only where the query is wrong otherwise, so that other plans stay.
 
 // A phrase is a subquery or a call that a block has bound.

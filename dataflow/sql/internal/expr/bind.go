@@ -21,7 +21,7 @@ type Binder struct {
 	Zone   *time.Location // nil means UTC
 	// Funcs are the user's. In a script they hide the built-in functions of their names.
 	Funcs map[string]Func
-	// Types are those of the script. All its binders share them.
+	// Types holds the script's types. All its binders share them.
 	Types *Types
 	// Hook, if set, is asked first and once for each node that has a value. It returns nil to leave the node to the
 	// Binder, which knows no columns, subqueries, aggregates or sets.

@@ -54,7 +54,7 @@ func opaqueLiteral(to row.Type) builtin.One {
 	}
 }
 
-// Matrix returns the type of an array with two dimensions, given that of its rows. It is opaque but for subscripts.
+// Matrix returns the type of an array with two dimensions, given the type of its rows. It is opaque but for subscripts.
 func (b *Binder) Matrix(rows row.Type, at fault.Pos) row.Type {
 	if rows.Def != nil || rows.Elem == row.Timestamptz {
 		fault.Refuse(at, "an array of arrays of "+rows.Element().String(), "use jsonb_agg")

@@ -168,7 +168,7 @@ func candidates(name string, all []*builtin.Signature, types []row.Type) (found 
 	})
 }
 
-// Overloads returns those of a function's signatures that fit some arguments best.
+// Overloads returns the signatures of a function that fit some arguments best.
 func Overloads(all []*builtin.Signature, args []*Expr) []*builtin.Signature {
 	types := make([]row.Type, len(args))
 	for i, a := range args {

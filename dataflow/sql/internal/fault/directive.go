@@ -8,7 +8,7 @@ import (
 
 const directive = "\n-- flyball:line "
 
-// Directive returns a comment on a line of its own, which gives the next line a number and a source for messages, as
+// Directive returns a comment on a separate line, which gives the next line a number and a source for messages, as
 // #line does in C. The empty source is the script's file.
 func Directive(line int, source string) string {
 	if source == "" {

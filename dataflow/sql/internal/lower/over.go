@@ -16,7 +16,7 @@ func isAnalytic(n *rel.Node) bool {
 	return n.Kind == rel.Over || n.Kind == rel.Top && n.Limit == rel.NoLimit
 }
 
-// analytics adds the steps for a run of such nodes. They go by event time for as long as they can.
+// analytics adds the steps for a run of such nodes. They follow event time for as long as they can.
 func (f *Flow) analytics(n *rel.Node) stream {
 	var run []*rel.Node
 	needed := n.Needed
@@ -52,7 +52,7 @@ func withRankCall(n *rel.Node) *rel.Node {
 // windowOrder returns the order that a window was written with.
 func windowOrder(n *rel.Node) []rel.Sort { return n.Order[:len(n.Order)-n.Inherited] }
 
-// mergeWindows returns one node for those of a run that have the window of the first, and returns the others. All its
+// mergeWindows returns one node for all nodes of a run with the first one's window, and the other nodes. All its
 // calls then break ties alike, as in PostgreSQL.
 func mergeWindows(run []*rel.Node) (merged *rel.Node, rest []*rel.Node) {
 	own, computed := windowOrder(run[0]), rel.Columns{}

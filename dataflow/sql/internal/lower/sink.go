@@ -62,7 +62,7 @@ func (f *Flow) sink(t *rel.Sink, in stream) {
 	}
 }
 
-// deriveKey gives a sink that needs a key and declares none that of its query, or else makes it a bag if it can be one.
+// deriveKey gives the query's key to a sink that needs one and declares none, or else makes the sink a bag if possible.
 // With the option others, a table also equals a result that only appends.
 func deriveKey(t *rel.Sink, in stream) {
 	if t.Key != nil || t.Changes != "" {

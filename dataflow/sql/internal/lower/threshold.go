@@ -9,7 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/steps"
 )
 
-// isThreshold reports whether a join only compares a number or a time of each left row with that of one right row.
+// isThreshold reports whether a join only compares a number or a time of each left row with a single right row.
 func isThreshold(n *rel.Node, on joinCondition, left, right stream) bool {
 	if n.Join != rel.Inner || len(on.rest) != 1 || !left.isStored || !right.isStored || right.needed(n.Needed) != nil {
 		return false

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// zoneSlack bounds the effect of changes in a zone's offset, and monthSlack that of the lengths of months.
+	// zoneSlack bounds the effect of changes in a zone's offset, and monthSlack the effect of the lengths of months.
 	zoneSlack  = 4 * row.Hour
 	monthSlack = 8 * row.Day
 )

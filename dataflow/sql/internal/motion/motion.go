@@ -25,7 +25,7 @@ type course struct {
 	// For less than span, the position changes by exactly speed in a microsecond. At speed 0 the value is the same. An
 	// interval keeps its months and days.
 	speed, span float64
-	// For ever, the position is at most slack away from the line that begins at it with the slope trend.
+	// The position always stays at most slack away from the line that begins at it with the slope trend.
 	trend, slack float64
 }
 

@@ -62,7 +62,7 @@ func strict(r rule) rule {
 	return r
 }
 
-// roundoff returns a bound of the error in positions. Those of times are exact within 285 years of 1970.
+// roundoff returns a bound of the error in positions. Times are exact within 285 years of 1970.
 func roundoff(a, b course) float64 {
 	size := max(math.Abs(a.position()), math.Abs(b.position()))
 	if k := a.value.Kind; k.IsTime() || k == row.Interval {

@@ -72,7 +72,7 @@ type splitter struct {
 	isPadded bool  // the join may have NULLs for the columns of below
 }
 
-// canSplit reports whether the result of a call stays exactly the same. That of a sum of floats would be rounded twice.
+// canSplit reports whether the result of a call stays exactly the same. A sum of floats would be rounded twice.
 func (s *splitter) canSplit(c *Call) bool {
 	columns := s.below.In[0].Columns()
 	for _, e := range c.Inputs() {

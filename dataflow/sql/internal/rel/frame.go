@@ -23,7 +23,7 @@ type Bound struct {
 	Precedes *expr.Expr
 }
 
-// A FrameUnit is what a [Bound] counts.
+// A FrameUnit is the unit of a [Bound].
 type FrameUnit string
 
 // The units. Peers are rows that the order does not tell apart.

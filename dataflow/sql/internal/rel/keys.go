@@ -56,7 +56,7 @@ func (p *prover) newAttribute() attribute {
 	return p.last
 }
 
-// facts are what is known of the rows of a node.
+// facts are the known properties of the rows of a node.
 type facts struct {
 	*prover
 	identity     attribute
@@ -239,7 +239,7 @@ func (f *facts) rank(n *Node) {
 	f.imply(f.identity, key...)
 }
 
-// join turns the facts of the left input into those of a join.
+// join turns the facts of the left input into the facts of a join.
 func (f *facts) join(n *Node, right *facts) {
 	switch {
 	case n.Kind == Cross || n.Join == Inner:

@@ -44,7 +44,7 @@ func (p *Planner) isStream(n *Node) bool {
 	return false
 }
 
-// inlines reports whether a view becomes a part of its only reader, and so stores only what that needs. A view that is
+// inlines reports whether a view becomes a part of its only reader, and so stores only the columns in use. A view that is
 // written as a table does not, so that its steps stay when it gets another reader.
 func (p *Planner) inlines(v *View) bool {
 	return v.Refs == 1 && p.Sinks != nil && !p.isWritten(v) && p.rewrites(v.Node)
@@ -61,7 +61,7 @@ func (p *Planner) column(t row.Type) *expr.Expr {
 	return expr.Column(c.Column, t, c.At)
 }
 
-// throughKeys divides conditions into those that keep or remove whole partitions of a Group or a Top, and the others.
+// throughKeys separates the conditions that keep or remove whole partitions of a Group or a Top from the others.
 func throughKeys(n *Node, cond []*expr.Expr) (below, above []*expr.Expr) {
 	keys, _ := Split(n.Exprs, func(e *expr.Expr) bool { return e.Op == expr.OpColumn && e.Type.HasOneForm() })
 	columns := ColumnsOf(keys...)

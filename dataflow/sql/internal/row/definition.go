@@ -9,7 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
-// A Definition has what the kind of a type does not tell. A script has one for each such type, so types compare with
+// A Definition describes a type beyond its kind. A script has one for each such type, so types compare with
 // ==. Values never need it: they can be compared and printed on their own.
 type Definition struct {
 	Schema, Name string   // the schema is empty if the script names none
@@ -29,7 +29,7 @@ func (d *Definition) String() string {
 	return d.Schema + "." + d.Name
 }
 
-// SQL returns the type of a column in PostgreSQL that holds the values of t, with its names quoted. That of a record is
+// SQL returns the type of a column in PostgreSQL that holds the values of t, with its names quoted. A record becomes
 // text.
 func (t Type) SQL() string {
 	quote := func(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
@@ -87,7 +87,7 @@ const (
 	byteOrder                   // values are ordered as their texts are
 )
 
-// traits has the known opaque types. Any other may be a composite, or have casts and operators of its own.
+// traits has the known opaque types. Any other may be a composite, or have its own casts and operators.
 var traits = map[string]trait{
 	"macaddr": equality | plainText | byteOrder, "macaddr8": equality | plainText | byteOrder,
 	"bit": equality | plainText | byteOrder, "varbit": equality | plainText | byteOrder,
@@ -103,7 +103,7 @@ func (t Type) hasTrait(want trait) bool {
 	if t.Kind != Opaque {
 		return true
 	}
-	// In another schema, a name such as point or money may be that of a user's composite.
+	// In another schema, a name such as point or money may refer to a user's composite.
 	isKnown := t.Def.Schema == "" || t.Def.Schema == "pg_catalog" || t.Def.Name == "hstore"
 	return isKnown && traits[t.Def.Name]&want != 0
 }

@@ -43,7 +43,7 @@ const (
 type Type struct {
 	Kind Kind
 	Elem Kind // of an array, to whose elements the modifiers apply
-	// Precision is that of a numeric, the length of a text, or 1 + the precision of a time. 0 means no limit.
+	// Precision is the digits of a numeric, the length of a text, or 1 + the precision of a time. 0 means no limit.
 	Precision int32
 	Scale     int16
 	// Def defines an enum, a record, an opaque type or one of an extension; of an array, the elements.

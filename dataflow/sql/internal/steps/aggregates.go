@@ -114,7 +114,7 @@ func (a *Aggregates) appendResults(b []byte, result func(i int) row.Value) []byt
 type accumulator struct {
 	*Aggregates
 	seen   *dataflow.MapState[string, int64] // the weights of values under DISTINCT; nil if no call needs it
-	sorted ordered                           // the arguments of sorted calls, and if it is packed, what seen would have
+	sorted ordered                           // the arguments of sorted calls, and if it is packed, the contents of seen
 	values []row.Value
 	buf    []byte
 }

@@ -31,7 +31,7 @@ func (r record) size() int { return recordBytes + len(r.key) + len(r.Row) }
 // maxConsolidated limits the bytes of a consolidator's records.
 const maxConsolidated = 1 << 20
 
-// hasRetractions reports whether a batch takes rows back. Other batches, such as those of a load, have nothing to
+// hasRetractions reports whether a batch takes rows back. Other batches, as in a load, have nothing to
 // cancel.
 func hasRetractions(b operator.Batch) bool {
 	switch b := b.(type) {

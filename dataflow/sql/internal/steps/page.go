@@ -13,7 +13,7 @@ type page []byte
 const firstCell = 1
 
 // A cell of a leaf has a key, its weight, and a note for the tree's user. In other pages the note is the number of a
-// child, the weight is that of all its leaves, and the key is a lower bound of their keys; the first child also takes
+// child, the weight is the sum of all its leaves, and the key is a lower bound of their keys; the first child also takes
 // all lesser keys.
 type cell struct {
 	key          string
@@ -51,8 +51,8 @@ func (p page) skip(at int) int {
 	return at + 1
 }
 
-// find returns the offset at which a key belongs: in a leaf that of the first cell that is not less, and in other pages
-// that of the child's cell.
+// find returns the offset at which a key belongs: in a leaf at the first cell that is not less, and in other pages
+// at the child's cell.
 func (p page) find(key string) (at int) {
 	previous := firstCell
 	for at = firstCell; at < len(p); {

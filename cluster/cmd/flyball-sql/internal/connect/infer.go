@@ -118,7 +118,7 @@ func (s sampler) readSource(source operator.Source, site operator.Site, size row
 	return nil
 }
 
-// readSplit reads at least so many pieces of a split, or all. It leaves bad ones to the job.
+// readSplit reads at least the given number of pieces of a split, or all. It leaves bad ones to the job.
 func (s sampler) readSplit(source operator.Source, split operator.Split, pieces int) error {
 	r, err := source.Open(s.ctx, split, nil)
 	if err != nil {

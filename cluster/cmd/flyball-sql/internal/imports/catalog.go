@@ -95,7 +95,7 @@ type relationEntry struct {
 	Object
 	Kind     byte // pg_class.relkind
 	IsParent bool // of partitions, or by inheritance
-	// Identity has the columns by which the log identifies a row, and Primary those of the primary key. A deferrable
+	// Identity has the columns by which the log identifies a row, and Primary has the primary key. A deferrable
 	// key counts as none, because two rows may share it within a transaction.
 	Identity, Primary []string
 }

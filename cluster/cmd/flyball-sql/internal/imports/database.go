@@ -17,7 +17,7 @@ type database struct {
 	imports []*outline.Statement
 	blanks  []*blank
 
-	tables    []*relation // including those of blanks
+	tables    []*relation // including the tables of blanks
 	relations map[uint32]*relation
 	types     map[uint32]outline.Name
 	functions map[uint32]bool
@@ -69,7 +69,7 @@ func (d *database) resolve(ctx context.Context, r *outline.Reference, s search) 
 	return t.local, d.refer(ctx, t, r)
 }
 
-// follow imports what some references of a definition mean, and returns the edits that keep their meanings.
+// follow imports the objects that a definition refers to, and returns the edits that keep their meanings.
 func (d *database) follow(
 	ctx context.Context, in *outline.Script, references []*outline.Reference, s search,
 ) (edits []edit, err error) {

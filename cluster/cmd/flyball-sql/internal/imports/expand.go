@@ -106,7 +106,7 @@ func remoteName(st *outline.Statement) string {
 	return cmp.Or(st.Options.Text("table"), st.Name.String())
 }
 
-// add notes what a statement declares or imports.
+// add records the declaration or import of a statement.
 func (e *expansion) add(ctx context.Context, st *outline.Statement) (err error) {
 	key := st.Name.Key()
 	if e.own[key] != nil && key.Class == outline.Relation {

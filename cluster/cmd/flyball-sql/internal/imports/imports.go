@@ -3,8 +3,8 @@
 // An import begins with the names that the script uses and does not declare, and follows the names in the definitions
 // of views and functions. So it never looks at an object that the script does not reach.
 //
-// Invariant: a name in an imported definition means what it means in the database. A script has no search path, and may
-// use such a name for an object of its own. So each imported object gets a schema in which its name is free, and each
+// Invariant: a name in an imported definition has the same meaning as in the database. A script has no search path, and may
+// declare another object with that name. So each imported object gets a schema in which its name is free, and each
 // reference is rewritten to that schema. The last part of a name never changes, because queries use it as an alias.
 package imports
 
@@ -31,7 +31,7 @@ func (o Object) SQL() string { return pgx.Identifier{o.Schema, o.Name}.Sanitize(
 // A Table is an imported table.
 type Table struct {
 	Object
-	Columns []string // those that are read from the database, with the key
+	Columns []string // the columns that are read from the database, with the key
 	Key     []string // nil if the table has none
 }
 

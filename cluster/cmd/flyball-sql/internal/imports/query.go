@@ -13,7 +13,7 @@ import (
 // WithQuery returns a script that has a query in place of its outputs. The query may be several statements, and the
 // script may be empty.
 //
-// The result can run beside the script's job: it has only the tables and views that the query reaches, a result of the
+// The result can run alongside the script's job: it has only the tables and views that the query reaches, a result of the
 // script is computed again as a view, and no source takes input or positions away from the job.
 func WithQuery(file, text, query string) (string, error) {
 	if text == "" {
@@ -82,7 +82,7 @@ func (c *cut) need(st *outline.Statement) {
 	for _, r := range st.References {
 		name := r.Name.Key()
 		c.needed[name] = true
-		if name.Class == outline.Type { // it may be that of a table's rows
+		if name.Class == outline.Type { // it may be a table's row type
 			c.needed[outline.Name{Class: outline.Relation, Name: name.Name}] = true
 		}
 	}

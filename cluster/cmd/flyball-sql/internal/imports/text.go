@@ -14,7 +14,7 @@ import (
 type declarations struct {
 	taken map[outline.Name]bool // the keys of the names that the script or an import has
 
-	// The declarations in their order. A type or view comes behind those that it uses. The body of a function may use
+	// The declarations in their order. A type or view comes after its dependencies. The body of a function may use
 	// later declarations, because it is bound at its calls.
 	types, functions []string
 	tables           []*relation
@@ -49,7 +49,7 @@ func (d *declarations) text() string {
 	return b.String() + strings.Join(d.views, "")
 }
 
-// settings returns the settings of a script with imports, except those that it has itself.
+// settings returns the settings of a script with imports, unless the script sets them.
 func settings(zone string, own []string) string {
 	var all []string
 	if !slices.Contains(own, "timezone") {
@@ -67,7 +67,7 @@ type edit struct {
 	text string
 }
 
-// edited returns a text with edits. Of those that overlap, the first applies.
+// edited returns a text with edits. If edits overlap, the first applies.
 func edited(text string, edits []edit) string {
 	slices.SortStableFunc(edits, func(a, b edit) int { return cmp.Or(a.Start-b.Start, a.End-b.End) })
 	var b strings.Builder

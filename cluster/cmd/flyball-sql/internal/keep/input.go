@@ -40,7 +40,7 @@ func (k *keeper) chooseInput(ctx context.Context, jobs []*job, j *job, v *view) 
 
 	v.Problem, v.IsSuspended = "", err != nil
 	v.IsClosed = errors.Is(why, errOfReader) || v.IsClosed && v.IsSuspended
-	if why == nil || why == errDropped || why == errOwnTable { // otherwise the user has to mend the view anyway
+	if why == nil || why == errDropped || why == errOwnTable { // otherwise the user has to fix the view anyway
 		why = errors.Join(err, why)
 	}
 	if why != nil {
@@ -80,7 +80,7 @@ func (d *database) revive(ctx context.Context, j *job, v *view) (_ *imports.Clos
 		return nil, err
 	}
 	v.Functions = functionsOf(c)
-	for _, t := range c.Tables { // they may have been created anew
+	for _, t := range c.Tables { // they may have been recreated
 		if !slices.Contains(v.Relations, t.OID) {
 			v.Relations = append(v.Relations, t.OID)
 		}

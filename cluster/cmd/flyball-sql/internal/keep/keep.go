@@ -15,7 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/command"
 )
 
-// Exit codes beside those of all commands.
+// Exit codes in addition to the common ones.
 const (
 	exitNo   = 3 // a view does not qualify, or its table differs
 	exitOpen = 4 // a table differs, but its view may have several right answers

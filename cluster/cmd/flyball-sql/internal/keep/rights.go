@@ -68,8 +68,8 @@ type grant struct {
 // rights are the grants of a view and of its table.
 type rights struct {
 	View, Table string
-	Want        []grant // those of the view that take effect
-	Have        []grant // those of the table
+	Want        []grant // the view's effective grants
+	Have        []grant // the table's grants
 	Before      []grant // Want at the time of the latest change
 	// IsSwapped says that the table has the view's name, so the user's GRANT and REVOKE now apply to it.
 	IsSwapped bool

@@ -113,8 +113,8 @@ func findJob(jobs []*job, name string) *job {
 
 // setFlags sets the flags of the job's runs.
 //
-// All state can be computed again from the database, so a run discards what no longer fits. For that reason a job has
-// a directory of its own below -state, in which it meets no other script's state.
+// All state can be computed again from the database, so a run discards incompatible state. For that reason a job has
+// its own directory below -state, in which it meets no other script's state.
 func (k *keeper) setFlags(j *job) error {
 	flags := map[string]string{
 		"job": j.Name, "drop-state": "true", "interval": cmp.Or(k.host.Flag("interval"), "10s"),

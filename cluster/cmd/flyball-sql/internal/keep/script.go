@@ -58,7 +58,7 @@ func (j *job) write(declarations string) string {
 	progress := fmt.Sprintf("SELECT %s::text AS job, %d AS version, max(id) AS mark, max(at) AS as_of "+
 		"FROM flyball_keep.marks", literal(j.Name), j.Version)
 	if readsClock(declarations) {
-		progress += " WHERE at <= now()" // the job's clock may be behind that of the server
+		progress += " WHERE at <= now()" // the job's clock may be behind the server's
 		script += sink("flyball_clocks", "flyball_keep.clocks", "key = 'job', "+shared, "SELECT "+
 			literal(j.Name)+"::text AS job, max(now()) AS clock FROM flyball_keep.marks WHERE is_probe")
 	}

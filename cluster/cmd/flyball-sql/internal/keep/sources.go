@@ -18,7 +18,7 @@ SELECT pubname::text FROM pg_publication p WHERE pubname ~ $1 AND NOT EXISTS (
 	EXCEPT SELECT prrelid FROM pg_publication_rel WHERE prpubid = p.oid
 )`
 
-// declareTrial declares a view with a feed of its own, which has no rivals. The user need not own the tables if the job
+// declareTrial declares a view with a separate feed, which has no rivals. The user need not own the tables if the job
 // has published them already.
 func (d *database) declareTrial(ctx context.Context, j *job, r relation) (*imports.Closure, error) {
 	trial := &job{Publication: j.Publication}

@@ -204,7 +204,7 @@ const meanings = `
 SELECT format('%I.%I', s, p[cardinality(p)])
 FROM parse_ident($1) p, unnest(CASE cardinality(p) WHEN 1 THEN current_schemas(false)::text[] ELSE p[1:1] END) s`
 
-// lookUp returns the view that a user has named by itself, by its table or by a former name. The job is nil if none
+// lookUp returns the view that a user has named directly, by its table or by a former name. The job is nil if none
 // keeps it.
 func (d *database) lookUp(ctx context.Context, jobs []*job, name string) (*job, *view, error) {
 	r, err := d.find(ctx, name)

@@ -63,7 +63,7 @@ func (k *keeper) planTable(ctx context.Context, v *view) error {
 	return nil
 }
 
-// columns returns the definitions of the columns of a table's input, and of its own.
+// columns returns the column definitions of a table's input, and of the table.
 func (d *database) columns(ctx context.Context, v *view) (want, have []string, err error) {
 	err = d.atomically(ctx, func() (err error) {
 		if want, err = d.texts(ctx, listColumns, v.input.OID); err == nil {
@@ -88,7 +88,7 @@ const noteLedger = `
 INSERT INTO flyball_keep.ledgers SELECT $1::text WHERE to_regclass(quote_ident($1) || '.flyball_ledger') IS NULL
 ON CONFLICT DO NOTHING`
 
-// makeTable does what planTable has found necessary.
+// makeTable carries out the plan of planTable.
 func (d *database) makeTable(ctx context.Context, v *view) (err error) {
 	table := identifier(v.Target.Schema, v.Target.Name)
 	if err := d.exec(ctx, noteLedger, v.Target.Schema); err != nil {
@@ -111,7 +111,7 @@ func (d *database) makeTable(ctx context.Context, v *view) (err error) {
 	return d.execEach(ctx, equipTable, v.Source.OID, v.Target.OID)
 }
 
-// swapAdvice returns the statements that give the table the name of its view, and what to mind then.
+// swapAdvice returns the statements that give the table the name of its view, with their caveats.
 func (v *view) swapAdvice() string {
 	advice := "to serve the view's queries from the table, swap their names; other views go on reading the view"
 	if v.Source.Kind == "m" {

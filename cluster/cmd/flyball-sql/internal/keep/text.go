@@ -37,7 +37,7 @@ func (t tokens) word(i int) string {
 	return w
 }
 
-// hasOneArgument reports whether the call at i has no comma of its own.
+// hasOneArgument reports whether the call at i has no top-level comma.
 func (t tokens) hasOneArgument(i int) bool {
 	for j, depth := i+2, 1; j < len(t) && depth > 0; j++ {
 		switch t.at(j) {

@@ -83,7 +83,7 @@ func (k *keeper) verifyView(ctx context.Context, j *job, v *view) (code int, err
 	return k.explainDifference(ctx, j, v)
 }
 
-// explainDifference prints what may have made a table differ from its view, and returns the exit code.
+// explainDifference prints why a table may differ from its view, and returns the exit code.
 func (k *keeper) explainDifference(ctx context.Context, j *job, v *view) (code int, err error) {
 	defer func() { _ = k.db.exec(ctx, "DISCARD TEMP") }() // temporary views would block migrations
 	if err := k.chooseInput(ctx, nil, j, v); err != nil {

@@ -286,7 +286,7 @@ func stripNulls(j row.JSON, inArrays bool) row.JSON {
 	return row.JSONOf(j[0], kept)
 }
 
-// appendPretty appends a jsonb with a line for each member. The margin begins a line of its own level.
+// appendPretty appends a jsonb with a line for each member. The margin begins each line of the value's level.
 func (c *Site) appendPretty(b []byte, j row.JSON, margin string) []byte {
 	if isScalar(j) {
 		return append(b, j...)

@@ -29,7 +29,7 @@ func ranges() table {
 // A rangeType is the kind of a range's bounds.
 type rangeType row.Kind
 
-// functions returns declarations with R for the type, and B for that of its bounds.
+// functions returns declarations with R for the type, and B for the type of its bounds.
 func (t rangeType) functions() table {
 	test := func(f func(row.Range) bool) One {
 		return func(c *Site, a value) value { return row.BoolOf(f(t.read(c, a))) }
@@ -53,7 +53,7 @@ func (t rangeType) functions() table {
 	}
 }
 
-// read returns a range, or that of a single value.
+// read returns a range, or the range of a single value.
 func (t rangeType) read(c *Site, a value) row.Range {
 	if a.Kind != row.Opaque {
 		point := row.Bound{Value: a, IsIncluded: true}
