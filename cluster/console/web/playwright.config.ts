@@ -14,7 +14,7 @@ export default defineConfig({
 	globalTimeout: 1_080_000,
 	expect: { timeout: 120_000 },
 	forbidOnly: true,
-	reporter: 'list',
+	reporter: [['list'], ['./tests/reporter.ts']],
 	use: {
 		viewport: { width: 1440, height: 900 },
 		timezoneId: 'Europe/Berlin',

@@ -29,7 +29,7 @@ test('a record leads to the state of its key, and that to the records of the key
 
 	// A tap goes on after a restart, and says so.
 	programs.trouble('error');
-	await expect.poll(() => server.output).toContain('503');
+	await expect.poll(() => server.output).toContain('503 Service Unavailable');
 	programs.trouble('');
 	await expect(page.getByText(/restarts? meanwhile/)).toBeVisible();
 
