@@ -51,6 +51,41 @@ func TestRefusalsOfTypes(t *testing.T) {
 	}
 }
 
+// TestHiddenRulesOfText checks the refusals of expressions whose answer depends on more than their operands' kinds.
+func TestHiddenRulesOfText(t *testing.T) {
+	t.Parallel()
+	const schema = `CREATE TABLE t (id int PRIMARY KEY, c char(3), v varchar, w varchar(5)) WITH (connector = 'mem');
+		CREATE VIEW ascii AS SELECT id, v COLLATE "C" AS s FROM t;`
+	const collation, padding = `under COLLATE "C"`, "comparing char(n)"
+	for _, c := range []struct{ query, refusal string }{
+		{`SELECT upper('é' COLLATE "C") FROM t`, collation},
+		{`SELECT lower(s) FROM (SELECT v COLLATE "C" AS s FROM t)`, collation},
+		{"SELECT id FROM ascii WHERE s || 'x' ILIKE 'é%'", collation},
+		{"SELECT id FROM ascii WHERE s ILIKE ANY (ARRAY['é%'])", collation},
+		{"SELECT upper(max(s)) FROM ascii", collation},
+		{"SELECT upper(lag(s) OVER (ORDER BY id)) FROM ascii", collation},
+		{"SELECT upper((SELECT s FROM ascii WHERE ascii.id = t.id)) FROM t", collation},
+		{"SELECT upper(v) FROM (SELECT v FROM t UNION SELECT s FROM ascii)", collation},
+		{`SELECT regexp_split_to_table(s, '\W') FROM ascii`, collation},
+		{`SELECT upper(v) COLLATE "C" FROM t`, ""},
+		{"SELECT upper(length(s)::text) || upper(CASE WHEN s < 'a' THEN 'é' END) FROM ascii", ""},
+		{`SELECT upper(string_agg(v, ',' ORDER BY v COLLATE "C")) FROM t`, ""},
+
+		{"SELECT c = v FROM t", padding},
+		{"SELECT c < 'a '::varchar FROM t", padding},
+		{"SELECT c IN (SELECT v FROM t) FROM t", padding},
+		{"SELECT c IN (v, 'a') FROM t", padding},
+		{"SELECT c = ANY (ARRAY[v]) FROM t", padding},
+		{"SELECT c IS DISTINCT FROM v FROM t", padding},
+		{"SELECT c = w OR c = 'a ' OR c::text = v::text OR c::bpchar = v::bpchar FROM t", ""},
+	} {
+		_, err := newWorld(t).build(schema + sinkOf("q", c.query))
+		if (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+			t.Errorf("%s: got %v, want %q", c.query, err, c.refusal)
+		}
+	}
+}
+
 func TestUndeclaredLabel(t *testing.T) {
 	t.Parallel()
 	for _, query := range []string{

@@ -35,6 +35,9 @@ func (w *walker) within(text string, offset int, f func(*walker)) {
 		}
 	}
 	w.found = append(w.found, inner.found...)
+	for _, o := range inner.operators {
+		w.operators = append(w.operators, Operator{o.Symbol, o.Offset + offset})
+	}
 }
 
 // statements walks a text in SQL.
@@ -62,6 +65,8 @@ func (w *walker) procedure() {
 		case w.word(i) != "" && w.kind(i-1) != dot:
 			isSecond := w.kind(i-2) == semicolon || w.kind(i-2) == ast.Token_DECLARE || w.word(i-1) == "constant"
 			w.looseName(i, isDeclaring && isSecond)
+		case w.kind(i-1) != dot:
+			w.operator(w.text[w.tokens[i].Start:w.tokens[i].End], w.tokens[i].Start)
 		}
 	}
 }

@@ -54,6 +54,8 @@ type Statement struct {
 	Name Name
 	// References has the names that it uses, in the order of the text.
 	References []*Reference
+	// Operators has the operators that it uses.
+	Operators []Operator
 	// Options belong to Import, CreateTable or CreateAs. The server of the first is the option connector.
 	Options *connector.Options
 	// OptionsErr is a mistake in them, such as a secret. They are left out then.
@@ -149,7 +151,7 @@ func (s *Script) statement(raw *ast.RawStmt, tokens []*ast.ScanToken) *Statement
 		st.Verb = Select
 	}
 	w.walk(raw, nil)
-	st.References = w.found
+	st.References, st.Operators = w.found, w.operators
 	slices.SortStableFunc(st.References, func(a, b *Reference) int { return a.Offset() - b.Offset() })
 	return st
 }

@@ -12,9 +12,10 @@ import (
 
 // A walker collects the references in a text.
 type walker struct {
-	text   string
-	tokens []*ast.ScanToken
-	found  []*Reference
+	text      string
+	tokens    []*ast.ScanToken
+	found     []*Reference
+	operators []Operator
 }
 
 // A scope has the names that a part of a query sees, in addition to its parent's.
@@ -54,7 +55,17 @@ func (w *walker) walk(root proto.Message, s *scope) {
 		case *ast.InsertStmt:
 			w.walk(n.SelectStmt, w.with(n.WithClause, s))
 			return false
+		case *ast.A_Expr:
+			w.namedOperator(n.Name, n.Location)
+		case *ast.CaseExpr:
+			if n.Arg != nil {
+				w.operator("=", n.Location)
+			}
 		case *ast.SubLink:
+			w.namedOperator(n.OperName, n.Location)
+			if n.Testexpr != nil && n.OperName == nil { // IN
+				w.operator("=", n.Location)
+			}
 			w.walk(n.Testexpr, s)
 			w.query(n.Subselect.GetSelectStmt(), s, n.SubLinkType == ast.SubLinkType_EXISTS_SUBLINK)
 			return false
@@ -139,6 +150,9 @@ func (w *walker) item(item *ast.Node, s *scope) {
 		w.item(j.Larg, s)
 		w.item(j.Rarg, s)
 		w.walk(j.Quals, s)
+		if j.IsNatural || j.UsingClause != nil {
+			w.operator("=", w.tokens[0].Start) // a join has no position
+		}
 		for _, t := range s.tables[first:] {
 			t.columns, t.isWhole = append(t.columns, words(j.UsingClause)...), t.isWhole || j.IsNatural
 		}

@@ -69,6 +69,9 @@ func (c *Catalog) binder(s *fault.Script) *expr.Binder {
 	return &expr.Binder{Script: s, Zone: c.Zone, Funcs: c.Funcs, Types: &c.types}
 }
 
+// HasCollateC reports whether an expression has the clause COLLATE "C".
+func (c *Catalog) HasCollateC() bool { return c.types.HasCollateC() }
+
 func (c *Catalog) enter(s *fault.Script, raw *ast.RawStmt) {
 	c.x, c.start = c.binder(s), s.At(raw.StmtLocation)
 	c.hasBegun = c.hasBegun || raw.Stmt.GetVariableSetStmt() == nil

@@ -237,6 +237,8 @@ func (b *Binder) typeAndUnit(n *ast.TypeName) (t row.Type, unit string) {
 		}
 	}
 	switch {
+	case len(mods) == 0 && name == "varchar":
+		b.types().hasVarchar = true
 	case len(mods) == 0:
 	case t.Kind == row.Opaque: // its values are only copied
 		mods = nil

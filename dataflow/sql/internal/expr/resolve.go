@@ -28,6 +28,7 @@ func (b *Binder) resolve(name string, at fault.Pos, args []*Expr) (*builtin.Sign
 		types[i] = a.Type.Bare()
 	}
 	refuseOverload(name, at, types)
+	b.refuseVarchar(name, at, args)
 	matched := typesToMatch(name, args)
 	found := candidates(name, overloads(name, matched), matched)
 	if len(found) != 1 {
@@ -61,25 +62,40 @@ func (b *Binder) resolve(name string, at fault.Pos, args []*Expr) (*builtin.Sign
 			cast[i] = admit(name, result, cast[i])
 		}
 	}
-	refuseASCII(name, at, cast)
 	return s, cast, result
 }
 
 // typesToMatch returns the types of arguments as signatures have them. Only opaque ones keep their definition.
 func typesToMatch(name string, args []*Expr) []row.Type {
-	comparesChar := slices.Contains([]string{"=", "<>", "<", "<=", ">", ">="}, name) &&
-		slices.ContainsFunc(args, func(e *Expr) bool { return e.Type.Kind == row.Char })
 	types := make([]row.Type, len(args))
 	for i, a := range args {
 		types[i] = row.Type{Kind: a.Type.Kind, Elem: a.Type.Elem}
 		if a.Type.Kind == row.Opaque {
 			types[i].Def = a.Type.Def
 		}
-		if comparesChar && a.Type.Kind == row.Text && a.Type.Precision > 0 { // unlike text, varchar yields
+		if comparesChar(name, args) && a.Type.Kind == row.Text && a.Type.Precision > 0 { // unlike text, varchar yields
 			types[i].Kind = row.Char
 		}
 	}
 	return types
+}
+
+// comparesChar reports whether a call is a comparison with an operand of type char(n).
+func comparesChar(name string, args []*Expr) bool {
+	return slices.Contains([]string{"=", "<>", "<", "<=", ">", ">="}, name) &&
+		slices.ContainsFunc(args, func(e *Expr) bool { return e.Type.Kind == row.Char })
+}
+
+// refuseVarchar refuses to compare char(n) with a value that may be text or varchar. PostgreSQL counts the trailing
+// spaces of only the first, but the two are one type here. It prints the comparisons of views with explicit casts.
+func (b *Binder) refuseVarchar(name string, at fault.Pos, args []*Expr) {
+	mayHaveSpaces := func(e *Expr) bool {
+		return e.Type == textType && (e.Op != OpConst || strings.HasSuffix(e.Value.S, " "))
+	}
+	if b.types().hasVarchar && comparesChar(name, args) && slices.ContainsFunc(args, mayHaveSpaces) {
+		fault.Refuse(at, "comparing char(n) with text or with varchar without a length",
+			"cast both sides to bpchar to ignore trailing spaces, or both to text")
+	}
 }
 
 // defined adds the definition to a type of a signature, from the first argument of its kind.

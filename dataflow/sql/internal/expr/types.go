@@ -14,9 +14,11 @@ import (
 
 // Types holds the types that a script declares or builds. The zero value has none.
 type Types struct {
-	declared   map[typeName]row.Type
-	extensions map[row.Kind]*row.Definition
-	built      map[string]*row.Definition // by their identity
+	declared    map[typeName]row.Type
+	extensions  map[row.Kind]*row.Definition
+	built       map[string]*row.Definition // by their identity
+	hasVarchar  bool                       // the script names varchar without a length, which binds as text
+	hasCollateC bool
 }
 
 // A typeName has no schema for public and pg_catalog.
@@ -37,7 +39,11 @@ func (b *Binder) types() *Types {
 		b.Types = &Types{}
 	}
 	if b.Types.declared == nil {
-		*b.Types = Types{map[typeName]row.Type{}, map[row.Kind]*row.Definition{}, map[string]*row.Definition{}}
+		*b.Types = Types{
+			declared:   map[typeName]row.Type{},
+			extensions: map[row.Kind]*row.Definition{},
+			built:      map[string]*row.Definition{},
+		}
 	}
 	return b.Types
 }

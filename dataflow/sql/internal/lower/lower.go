@@ -23,6 +23,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/steps"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/usage"
 )
 
 // maxSteps limits the steps of a flow.
@@ -53,6 +54,9 @@ func New(g *dataflow.Graph, c *bind.Catalog) *Flow {
 
 // Write adds the steps of sinks. All queries are optimized first, which lets sources skip unused columns.
 func (f *Flow) Write(sinks ...*rel.Sink) {
+	if f.catalog.HasCollateC() {
+		usage.CheckCollations(sinks)
+	}
 	planner := rel.Planner{Version: f.catalog.Planner, NewColumn: f.column}
 	if f.catalog.IsWhole {
 		planner.Sinks = sinks

@@ -44,8 +44,8 @@ func (p *Planner) isStream(n *Node) bool {
 	return false
 }
 
-// inlines reports whether a view becomes a part of its only reader, and so stores only the columns in use. A view that is
-// written as a table does not, so that its steps stay when it gets another reader.
+// inlines reports whether a view becomes a part of its only reader, and so stores only the columns in use. A view that
+// is written as a table does not, so that its steps stay when it gets another reader.
 func (p *Planner) inlines(v *View) bool {
 	return v.Refs == 1 && p.Sinks != nil && !p.isWritten(v) && p.rewrites(v.Node)
 }

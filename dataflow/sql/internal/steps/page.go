@@ -13,8 +13,8 @@ type page []byte
 const firstCell = 1
 
 // A cell of a leaf has a key, its weight, and a note for the tree's user. In other pages the note is the number of a
-// child, the weight is the sum of all its leaves, and the key is a lower bound of their keys; the first child also takes
-// all lesser keys.
+// child, the weight is the sum of all its leaves, and the key is a lower bound of their keys; the first child also
+// takes all lesser keys.
 type cell struct {
 	key          string
 	weight, note int64

@@ -70,7 +70,7 @@ func (a *analysis) value(e *expr.Expr) value {
 
 	switch {
 	case e.Op == expr.OpCollateC: // the collation of the column no longer matters
-		return value{}
+		return value{hasCollateC: true}
 	case strings.HasPrefix(e.Op, "field "):
 		return oneOf(args...)
 	case e.Op == expr.OpCase:
@@ -82,7 +82,7 @@ func (a *analysis) value(e *expr.Expr) value {
 		return resultOf(args[1:])
 	case e.Op == expr.OpCast && isText(e):
 		a.operands(dynamic.Cast, e.Args, args)
-		return derivedFrom(args...)
+		return derivedFrom(collatable(e.Args, args)...)
 	}
 	return a.apply(e, args)
 }
@@ -101,6 +101,8 @@ func (a *analysis) apply(e *expr.Expr, args []value) value {
 	if name == "||" && e.Type.Kind == row.Array {
 		name = "array_cat"
 	}
+	args = collatable(e.Args, args)
+	refuseASCII(name, e, args)
 	ops, isKnown := operations[name]
 	for _, op := range ops {
 		a.operands(op, e.Args, args)

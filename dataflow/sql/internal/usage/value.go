@@ -13,6 +13,8 @@ import (
 // A value says where the result of an expression comes from.
 type value struct {
 	origins []origin
+	// hasCollateC says that a COLLATE clause has given the value the collation C.
+	hasCollateC bool
 	// If table is not nil, the value is a plain copy of its column with the index.
 	table *instance
 	index int
@@ -30,6 +32,7 @@ type instance struct{ *rel.Source }
 // oneOf returns a value that may be any of some others.
 func oneOf(all ...value) (v value) {
 	for _, each := range all {
+		v.hasCollateC = v.hasCollateC || each.hasCollateC
 		for _, o := range each.origins {
 			if !slices.Contains(v.origins, o) {
 				v.origins = append(v.origins, o)

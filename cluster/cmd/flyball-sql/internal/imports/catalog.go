@@ -154,6 +154,7 @@ type functionEntry struct {
 	Extension   string  // that it belongs to, or ""
 	Path        *string // its setting search_path
 	IsParsed    bool    // its body is not a string, so the server prints it
+	Operator    string  // a user-defined operator in a parsed body, or ""
 }
 
 // findFunctions returns the functions with the name $1 in the schemas $2 that take $3 arguments, or any if that is -1.
@@ -161,7 +162,11 @@ const findFunctions = `
 SELECT p.oid, nspname, proname, lanname, prokind <> 'f',
 	coalesce((SELECT extname FROM pg_depend JOIN pg_extension e ON e.oid = refobjid
 		WHERE classid = 'pg_proc'::regclass AND objid = p.oid AND deptype = 'e'), ''),
-	(SELECT substring(s FROM '=(.*)') FROM unnest(proconfig) s WHERE starts_with(s, 'search_path=')), prosrc = ''
+	(SELECT substring(s FROM '=(.*)') FROM unnest(proconfig) s WHERE starts_with(s, 'search_path=')), prosrc = '',
+	coalesce((SELECT min(refobjid::regoperator::text) FROM pg_depend d
+		WHERE classid = 'pg_proc'::regclass AND objid = p.oid AND refclassid = 'pg_operator'::regclass
+			AND refobjid >= 16384 AND NOT EXISTS (
+				SELECT FROM pg_depend WHERE classid = d.refclassid AND objid = d.refobjid AND deptype = 'e')), '')
 FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace JOIN pg_language l ON l.oid = prolang
 WHERE proname = $1 AND nspname = ANY ($2) AND prokind <> 'p'
 	AND ($3 < 0 OR $3 >= pronargs - pronargdefaults AND ($3 <= pronargs OR provariadic <> 0))

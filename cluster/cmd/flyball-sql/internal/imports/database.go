@@ -22,6 +22,7 @@ type database struct {
 	types     map[uint32]outline.Name
 	functions map[uint32]bool
 	overloads map[outline.Name]outline.Name // the script's name for the functions of a name
+	scopes    []operatorScope
 }
 
 func newDatabase(c *catalog, all *declarations) *database {

@@ -71,6 +71,12 @@ func Expand(ctx context.Context, file, text string) (string, error) {
 			return "", s.Locate(st.Start, err)
 		}
 	}
+	for _, d := range e.databases {
+		d.scopes = append(d.scopes, operatorScope{s, d.path})
+		if err := d.checkOperators(ctx); err != nil {
+			return "", err
+		}
+	}
 	return e.text()
 }
 

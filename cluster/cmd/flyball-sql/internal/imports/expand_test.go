@@ -31,6 +31,14 @@ CREATE FUNCTION lookup(n int) RETURNS int STABLE LANGUAGE plpgsql SET search_pat
 CREATE FUNCTION differ(a int, b text) RETURNS bool RETURN true;
 CREATE OPERATOR = (LEFTARG = int, RIGHTARG = text, FUNCTION = differ);
 CREATE VIEW operator AS SELECT a = c AS x FROM s.t;
+CREATE DOMAIN email AS text;
+CREATE TABLE users (id int PRIMARY KEY, mail email);
+CREATE FUNCTION same(a email, b email) RETURNS bool RETURN lower(a) = lower(b);
+CREATE OPERATOR = (LEFTARG = email, RIGHTARG = email, FUNCTION = same);
+CREATE FUNCTION is_guest(e email) RETURNS bool RETURN e = 'guest';
+CREATE FUNCTION is_root(e email) RETURNS bool LANGUAGE sql AS $$ SELECT e = 'root' $$;
+CREATE FUNCTION is_staff(e email) RETURNS bool LANGUAGE plpgsql AS $$ BEGIN RETURN e IN ('root'); END $$;
+CREATE FUNCTION is_exact(e email) RETURNS bool LANGUAGE sql SET search_path = s AS $$ SELECT e = 'root' $$;
 DO $$ BEGIN
 	EXECUTE format('CREATE VIEW large AS SELECT a, %L AS x FROM t', repeat('x', 300000));
 	EXECUTE format('CREATE VIEW deep AS SELECT a%s AS x FROM t', repeat(' + a', 100));
@@ -77,6 +85,16 @@ func TestExpand(t *testing.T) {
 		{"ALL; CREATE TABLE t () WITH (PG, reread = 'x'); TABLE v", "reread = 'x'"},
 		{"ALL; CREATE TABLE u () WITH (PG, table = 't'); SELECT t.b FROM t, u, whole", "public.u (id"},
 		{"CREATE TABLE u () WITH (PG); TABLE u", "error: has no table u"},
+
+		// User-defined operators
+		{"ALL; SELECT id FROM users WHERE mail = 'a'", "error: user-defined operator public.=(public.email,"},
+		{"ALL; SELECT 1 FROM users JOIN users u USING (mail)", "error: user-defined operator"},
+		{"ALL; SELECT is_root(mail) FROM users", "error: function is_root:4:24: = may mean"},
+		{"ALL; SELECT is_guest(mail) FROM users", "error: user-defined operator"},
+		{"ALL; SELECT is_staff(mail) FROM users", "error: user-defined operator"},
+		{"ALL; SELECT is_exact(mail) FROM users", "CREATE FUNCTION public.is_exact"},
+		{"ALL; SELECT id FROM users WHERE id = 1", "public.users (id integer, PRIMARY"},
+		{"ALL; SELECT same(mail, 'a'), mail OPERATOR(pg_catalog.=) 'a' FROM users", "CREATE FUNCTION public.same"},
 
 		// Mistakes
 		{"ALL; CREATE TABLE t WITH (PG) AS TABLE v", "error: reads the table t, so it cannot write it"},

@@ -95,6 +95,13 @@ func (d *database) declareFunction(ctx context.Context, f functionEntry, name ou
 		return err
 	}
 
+	if f.Operator != "" {
+		return s.Locate(0, refuse("the user-defined operator "+f.Operator, "call its function"))
+	}
+	if !f.IsParsed {
+		d.scopes = append(d.scopes, operatorScope{s, bodyPath})
+	}
+
 	var edits []edit
 	bodyStart := strings.Index(s.Text, "\nAS $")
 	for _, r := range s.Statements[0].References {

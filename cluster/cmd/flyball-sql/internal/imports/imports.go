@@ -3,8 +3,8 @@
 // An import begins with the names that the script uses and does not declare, and follows the names in the definitions
 // of views and functions. So it never looks at an object that the script does not reach.
 //
-// Invariant: a name in an imported definition has the same meaning as in the database. A script has no search path, and may
-// declare another object with that name. So each imported object gets a schema in which its name is free, and each
+// Invariant: a name in an imported definition has the same meaning as in the database. A script has no search path, and
+// may declare another object with that name. So each imported object gets a schema in which its name is free, and each
 // reference is rewritten to that schema. The last part of a name never changes, because queries use it as an alias.
 package imports
 
@@ -78,6 +78,9 @@ func Declare(
 		if err != nil {
 			return nil, err
 		}
+	}
+	if err := db.checkOperators(ctx); err != nil {
+		return nil, err
 	}
 	for _, r := range all.tables {
 		t := r.table()

@@ -13,8 +13,8 @@ import (
 // WithQuery returns a script that has a query in place of its outputs. The query may be several statements, and the
 // script may be empty.
 //
-// The result can run alongside the script's job: it has only the tables and views that the query reaches, a result of the
-// script is computed again as a view, and no source takes input or positions away from the job.
+// The result can run alongside the script's job: it has only the tables and views that the query reaches, a result of
+// the script is computed again as a view, and no source takes input or positions away from the job.
 func WithQuery(file, text, query string) (string, error) {
 	if text == "" {
 		return query, nil
