@@ -96,11 +96,17 @@ func (v version) source(t *testing.T) string {
 // transfer returns the command line of the version's flyball-transfer.
 func (v version) transfer(t *testing.T, args ...string) program {
 	t.Helper()
-	const dir = "cluster/cmd/flyball-transfer"
+	return v.published(t, "flyball-transfer", args...)
+}
+
+// published returns the command line of a program in the version's cluster/cmd.
+func (v version) published(t *testing.T, name string, args ...string) program {
+	t.Helper()
+	dir := "cluster/cmd/" + name
 	if v == today {
 		return program{path: testprogram.Build(t, dir), args: args}
 	}
-	source, file := v.source(t), filepath.Join(v.cache(t), "flyball-transfer")
+	source, file := v.source(t), filepath.Join(v.cache(t), name)
 	once(t, file, func() error {
 		_, err := output(filepath.Join(source, dir), "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", file, ".")
 		return err
