@@ -17,13 +17,14 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
 
-// A DB is a database as its superuser sees it. Each call connects anew, so a DB outlasts restarts of its server.
+// A DB is a database as its superuser sees it. It outlasts restarts of its server.
 type DB struct {
 	URL string
 	// Roles has the URLs for flows.
 	pgserver.Roles
 
-	t testing.TB
+	t    testing.TB
+	idle *idleSession
 }
 
 // IsPooled says that the URL Writer of each new database names a pooler.
@@ -44,7 +45,11 @@ func New(t testing.TB, statements ...string) DB {
 }
 
 // At returns the database at a URL, such as a [pgserver.Server]'s. Flows use the same URL.
-func At(t testing.TB, url string) DB { return DB{url, pgserver.Roles{Owner: url, Writer: url}, t} }
+func At(t testing.TB, url string) DB {
+	db := DB{URL: url, Roles: pgserver.Roles{Owner: url, Writer: url}, t: t, idle: new(idleSession)}
+	t.Cleanup(db.idle.close)
+	return db
+}
 
 // Connect returns a connection that ends with the test at the latest.
 func (db DB) Connect() *pgx.Conn {
@@ -66,6 +71,7 @@ func (db DB) connect() *pgx.Conn {
 // Exec runs a statement. Without arguments it may be several.
 func (db DB) Exec(sql string, args ...any) {
 	db.t.Helper()
+	db.idle.close() // the statement may change the defaults of sessions
 	conn := db.connect()
 	defer conn.Close(context.Background())
 	if _, err := conn.Exec(context.Background(), sql, args...); err != nil {
@@ -78,10 +84,10 @@ func (db DB) Exec(sql string, args ...any) {
 func (db DB) Rows(sql string, args ...any) []string {
 	db.t.Helper()
 	ctx := context.Background()
-	conn := db.connect()
-	defer conn.Close(ctx)
-	conn.Exec(ctx, "SET TimeZone = 'UTC'") // the query reports a failure
-	rows, _ := conn.Query(ctx, sql, append([]any{pgx.QueryResultFormats{pgx.TextFormatCode}}, args...)...)
+	conn := db.takeSession()
+	defer db.releaseSession(conn)
+	options := []any{pgx.QueryExecModeDescribeExec, pgx.QueryResultFormats{pgx.TextFormatCode}}
+	rows, _ := conn.Query(ctx, sql, append(options, args...)...)
 	var lines []string
 	for rows.Next() {
 		var cells []string

@@ -287,7 +287,7 @@ func TestTransfers(t *testing.T) {
 		},
 	}
 	build := func(g *dataflow.Graph) {
-		payments := dataflow.Map(gen.Sequence(g, "in", -1, gen.Rate[int64](2000), gen.Splits[int64](1)), "pay",
+		payments := dataflow.Map(gen.Sequence(g, "in", -1, gen.Rate[int64](500), gen.Splits[int64](1)), "pay",
 			func(i int64) payment {
 				if fails.Load() && fails.Swap(false) {
 					panic("a fault of the test")
