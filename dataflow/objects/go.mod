@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/objects
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270102185712-6cdf4d3d891b
+	github.com/flyball-stream/flyball v0.0.0-20270102233522-21855ade6541
 	github.com/minio/minio-go/v7 v7.4.1
 )
 
