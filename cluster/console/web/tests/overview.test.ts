@@ -1,11 +1,13 @@
 import { expect, openTab, test, tile, updates } from './fixtures';
 
-test('a healthy flow keeps up, gets no advice, and fits the first screen', async ({ page, programs }) => {
+test('a healthy flow keeps up, gets no warning, and fits the first screen', async ({ page, programs }) => {
 	const server = await programs.run('shop', '-rate', '200');
 	await page.goto(server.url);
 
+	// The sinks of shop have no cheap commits, so the verdict has one note.
+	const verdict = /^Job shop keeps up\.\W+Commits only at checkpoints.*$/;
 	await expect(async () => {
-		expect(await page.getByRole('region', { name: 'Verdict' }).innerText()).toMatch(/^Job shop keeps up\.?$/);
+		expect(await page.getByRole('region', { name: 'Verdict' }).innerText()).toMatch(verdict);
 	}).toPass();
 	await expect(tile(page, 'Dropped')).toContainText('0 records');
 	await expect(page.getByTestId('tile')).toHaveCount(5);
@@ -84,7 +86,7 @@ test('the panel of a spatial step draws its partitions, and that of a source its
 	await page.goto((await programs.run('odd', '-flow', 'mapped', '-parallelism', '2')).url);
 	await page
 		.getByRole('group', { name: 'Graph of the flow' })
-		.getByRole('link', { name: /^within:/ })
+		.getByRole('link', { name: /^within: within ×/ })
 		.click();
 	const map = page.getByRole('img', { name: 'Partitions' });
 	for (const text of ['[0]', '[1]', '-180', '90']) await expect(map).toContainText(text);
