@@ -84,10 +84,7 @@ test('the panel of a spatial step draws its partitions, and that of a source its
 	programs,
 }) => {
 	await page.goto((await programs.run('odd', '-flow', 'mapped', '-parallelism', '2')).url);
-	await page
-		.getByRole('group', { name: 'Graph of the flow' })
-		.getByRole('link', { name: /^within: within ×/ })
-		.click();
+	await page.getByRole('group', { name: 'Graph of the flow' }).locator('a[href$="step=within"]').click();
 	const map = page.getByRole('img', { name: 'Partitions' });
 	for (const text of ['[0]', '[1]', '-180', '90']) await expect(map).toContainText(text);
 
