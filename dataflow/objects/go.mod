@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/objects
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270102234229-d31d0bae5a7c
+	github.com/flyball-stream/flyball v0.0.0-20270102235311-d9d529b1c5ef
 	github.com/minio/minio-go/v7 v7.4.1
 )
 
