@@ -4,10 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/governor"
 	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
@@ -102,5 +107,56 @@ func TestSplitsThatAppear(t *testing.T) {
 		}
 		time.Sleep(2 * time.Second)
 		wantNumbers(t, out.all(), func(int) int { return 1 }, 500)
+	})
+}
+
+// TestListingOvertakesBarrier lists a bounded source while the first barrier waits for the end of a micro-batch. The
+// job fails behind that checkpoint, and must still read the splits that no task had.
+func TestListingOvertakesBarrier(t *testing.T) {
+	t.Parallel()
+	virtual.Test(t, func(t *testing.T) {
+		const splits, each = 200, 5
+		src := &scripted{splits: map[string][]cue{}}
+		for i := range splits {
+			id := fmt.Sprint("part ", i)
+			src.order = append(src.order, id)
+			for k := range each {
+				src.splits[id] = append(src.splits[id], cue{time.Millisecond, ev{N: i*each + k}})
+			}
+		}
+
+		injected := make(chan struct{})
+		noteInjected := sync.OnceFunc(func() { close(injected) })
+		src.list = func(context.Context, int) []string {
+			<-injected
+			return src.order
+		}
+		var isDurable, hasFailed atomic.Bool
+		src.fail = func(ev) error {
+			if isDurable.Load() && !hasFailed.Swap(true) {
+				return errors.New("unplugged")
+			}
+			return nil
+		}
+
+		cfg := Config{Parallelism: 2, Linger: 50 * time.Millisecond, MicroBatch: &MicroBatch{
+			Interval: time.Second, Every: 1, Policy: func() governor.BatchPolicy { return governor.FixedBatch(300) },
+		}}
+		cfg.Events.Checkpoint = func(stats.Checkpoint) { isDurable.Store(true) }
+		cfg.Faults = func(point string) {
+			if point == env.BeforeInject {
+				noteInjected()
+			}
+		}
+		out := newLedger[int]()
+		runJob(t, cfg, func(g *dataflow.Graph) {
+			in := dataflow.Read(g, "in", src)
+			dataflow.Write(dataflow.Map(in, "number", func(e ev) int { return e.N }), "out", out)
+		}).end(false)
+
+		if !hasFailed.Load() || src.asked != 1 {
+			t.Errorf("failed: %v, listings: %d; want a restart from the first listing", hasFailed.Load(), src.asked)
+		}
+		wantNumbers(t, out.all(), func(int) int { return 1 }, splits*each)
 	})
 }

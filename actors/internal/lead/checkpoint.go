@@ -17,7 +17,7 @@ type checkpoint struct {
 	inject
 	started    time.Time
 	parts      map[message.TaskID]snapshot.TaskSnapshot
-	unassigned map[*source][]snapshot.SplitOffset // splits that no task had when the barriers were sent
+	unassigned unassignedSplits
 	outcome    restore.Outcome
 	backlogs   restore.Backlogs
 	badRows    []stats.Hold

@@ -139,7 +139,9 @@ func (l *Leader) Receive(msg any) {
 		l.notifying--
 	case message.Ended, message.StateOverLimit, Stop, Drain:
 		l.handleEnding(msg)
-	case message.SplitsFound, message.SplitsGone, message.SplitsRequested, message.EventTimeReached, message.CaughtUp,
+	case message.SplitsFound:
+		l.handleFound(m)
+	case message.SplitsGone, message.SplitsRequested, message.EventTimeReached, message.CaughtUp,
 		message.WatermarkReached:
 		l.splits.Receive(msg)
 	case message.RowsSent:

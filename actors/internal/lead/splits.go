@@ -212,41 +212,6 @@ func (s *Splits) align(changed *source) {
 	}
 }
 
-// unassigned returns the offsets of the splits that no task has, by source. Splits that earlier attempts have finished
-// are among them.
-func (s *Splits) unassigned() map[*source][]snapshot.SplitOffset {
-	all := map[*source][]snapshot.SplitOffset{}
-	for _, src := range s.sources {
-		for _, split := range slices.Concat(src.assigner.unassigned, src.finished) {
-			all[src] = append(all[src], split.Offsets(src.step.Name))
-		}
-	}
-	return all
-}
-
-// addUnassigned adds to the parts of a checkpoint the splits that no task had when its barriers were sent. A task may
-// have received one of them before it received the barrier. Then the offset in the task's part is the right one.
-func (s *Splits) addUnassigned(
-	parts map[message.TaskID]snapshot.TaskSnapshot, unassigned map[*source][]snapshot.SplitOffset,
-) {
-	for _, src := range s.sources {
-		has := map[string]bool{}
-		for _, r := range src.readers {
-			for _, split := range parts[r.task].Splits {
-				has[split.ID] = true
-			}
-		}
-		missing := slices.DeleteFunc(unassigned[src], func(o snapshot.SplitOffset) bool { return has[o.ID] })
-
-		// The missing splits go to the first reader's part. Any part will do, because a restore assigns all splits
-		// again.
-		first := src.readers[0].task
-		part := parts[first]
-		part.Splits = slices.Concat(part.Splits, missing) // a copy, because the task may still read its own slice
-		parts[first] = part
-	}
-}
-
 // markReserved stores in a manifest what services keep for its splits. A later flow may no longer have the source to
 // ask.
 func markReserved(m *snapshot.Manifest, g *plan.Graph) {

@@ -37,6 +37,7 @@ type walk struct {
 	aborted  map[uint64]bool
 	saved    chan Saved
 	asked    int // savepoints
+	listings listings
 }
 
 // A fake is a simulated task. Two tasks read, and the other two receive the barriers of both.
@@ -45,6 +46,8 @@ type fake struct {
 	in, out  [][]byte // messages from and to the Leader
 	barriers map[uint64]int
 	commits  map[uint64]bool // checkpoints with uncommitted output
+	splits   []snapshot.SplitOffset
+	injected []uint64 // checkpoints whose barriers wait, as they do for the end of a micro-batch
 }
 
 // Save makes a checkpoint durable, or fails.
@@ -62,6 +65,7 @@ func (w *walk) save(m *snapshot.Manifest) error {
 			w.Fatalf("part %d of checkpoint %d is %q", i, m.ID, p.Vertex)
 		}
 	}
+	w.checkListings(m)
 	w.durable = append(w.durable, m.ID)
 	return nil
 }
@@ -90,7 +94,7 @@ func (w *walk) Durable(c stats.Checkpoint) {
 func newWalk(t *testing.T, seed uint64) *walk {
 	w := &walk{
 		T: t, Rand: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1000, 0), aborted: map[uint64]bool{},
-		saved: make(chan Saved, 100),
+		saved: make(chan Saved, 100), listings: listings{atBarrier: map[uint64]int{}},
 	}
 	for i := range 4 {
 		w.tasks = append(w.tasks, &fake{
@@ -125,6 +129,9 @@ func newWalk(t *testing.T, seed uint64) *walk {
 
 // SendTask delivers a message to a task later.
 func (w *walk) SendTask(_ *message.Deploy, task message.TaskID, msg any) {
+	if m, ok := msg.(message.Inject); ok {
+		w.listings.atBarrier[m.Checkpoint] = len(w.listings.ids)
+	}
 	t := w.tasks[task.Number]
 	t.in = append(t.in, w.encode(msg))
 }
@@ -154,10 +161,10 @@ func (w *walk) decode(b []byte) any {
 // send sends a message from a task to the Leader.
 func (w *walk) send(t *fake, msg any) { t.out = append(t.out, w.encode(msg)) }
 
-// step lets time pass, or delivers a message, or runs a goroutine.
+// step lets time pass, delivers a message, runs a goroutine, finds splits, or lets a task act.
 func (w *walk) step() {
 	t := w.tasks[w.IntN(len(w.tasks))]
-	switch n := w.IntN(12); {
+	switch n := w.IntN(14); {
 	case n == 0:
 		w.now = w.now.Add(time.Duration(w.IntN(3000)) * time.Millisecond)
 		w.leader.Receive(Tick{Now: w.now})
@@ -181,6 +188,12 @@ func (w *walk) step() {
 	case n == 11 && w.IntN(50) == 0 && w.asked < 5:
 		w.asked++
 		w.leader.Receive(Savepoint{"s", w.saved})
+	case n == 12:
+		w.sendBarriers(t)
+	case n == 13 && w.IntN(10) == 0:
+		w.list()
+	case n == 13 && t.id.Vertex == 0:
+		w.send(t, message.SplitsRequested{Task: t.id, Splits: 2})
 	}
 }
 
@@ -189,12 +202,13 @@ func (w *walk) receive(t *fake, msg any) {
 	switch m := msg.(type) {
 	case message.Inject:
 		w.checkCommitted(m.Checkpoint)
-		w.capture(t, m.Checkpoint)
-		for _, o := range w.tasks[2:] {
-			o.barriers[m.Checkpoint]++
-			if o.barriers[m.Checkpoint] == 2 {
-				w.capture(o, m.Checkpoint)
-			}
+		t.injected = append(t.injected, m.Checkpoint)
+		if w.calm || w.IntN(2) == 0 {
+			w.sendBarriers(t)
+		}
+	case message.Assign:
+		for _, split := range m.Splits {
+			t.splits = append(t.splits, split.Offsets("in"))
 		}
 	case message.Durable:
 		if !slices.Contains(w.durable, m.Checkpoint) || w.aborted[m.Checkpoint] {
@@ -209,6 +223,20 @@ func (w *walk) receive(t *fake, msg any) {
 			w.Fatalf("task %v learns that checkpoint %d has failed", t.id, m.Checkpoint)
 		}
 	}
+}
+
+// sendBarriers starts the checkpoints that wait in a task.
+func (w *walk) sendBarriers(t *fake) {
+	for _, id := range t.injected {
+		w.capture(t, id)
+		for _, o := range w.tasks[2:] {
+			o.barriers[id]++
+			if o.barriers[id] == 2 {
+				w.capture(o, id)
+			}
+		}
+	}
+	t.injected = nil
 }
 
 // checkCommitted checks that the output of all checkpoints before id has been committed.
@@ -229,7 +257,7 @@ func (w *walk) capture(t *fake, id uint64) {
 		w.send(t, message.Declined{Task: t.id, Checkpoint: id, Err: errors.New("no space")})
 	case !w.calm && n == 1:
 	default:
-		part := snapshot.TaskSnapshot{Vertex: fmt.Sprint("task ", t.id.Number, " at ", id)}
+		part := snapshot.TaskSnapshot{Vertex: fmt.Sprint("task ", t.id.Number, " at ", id), Splits: t.splits}
 		if w.IntN(2) == 0 {
 			part.Commits, t.commits[id] = []snapshot.PendingCommit{{Step: "out", Token: []byte{1}}}, true
 		}
@@ -237,12 +265,12 @@ func (w *walk) capture(t *fake, id uint64) {
 	}
 }
 
-// TestLeaderWithRandomTasks checks that a checkpoint becomes durable only with the parts of all tasks, and starts
-// only when the one before is committed or has failed. A stop ends with a final checkpoint, of which the sources
-// learn, and after which all requests for savepoints are answered.
+// TestLeaderWithRandomTasks checks that a checkpoint becomes durable only with the parts of all tasks and with whole
+// listings, and starts only when the one before is committed or has failed. A stop ends with a final checkpoint, of
+// which the sources learn, and after which all requests for savepoints are answered.
 func TestLeaderWithRandomTasks(t *testing.T) {
 	seeds := uint64(long.Cases(100, 1000, 10_000))
-	durable := 0
+	durable, overtaking := 0, 0
 	for seed := range seeds {
 		w := newWalk(t, seed)
 		for range w.IntN(2000) {
@@ -265,6 +293,10 @@ func TestLeaderWithRandomTasks(t *testing.T) {
 			t.Fatalf("seed %d: at the end the sources know of checkpoint %d and not of %d", seed, w.notified, last)
 		}
 		durable += len(w.durable)
+		overtaking += w.listings.overtaking
+	}
+	if overtaking == 0 {
+		t.Error("no split has overtaken a barrier")
 	}
 	if durable < int(seeds) {
 		t.Errorf("%d checkpoints were durable with %d seeds", durable, seeds)

@@ -105,6 +105,7 @@ func (x *crasher) kill(t *testing.T, c child) bool {
 		}
 	}
 
+	t.Logf("child %+v, killed after %v at the latest", c, limit)
 	p := start(t, c)
 	killed := make(chan struct{}, 1)
 	process.After(t, limit, func() {
