@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/bufbuild/protocompile v0.14.1
-	github.com/flyball-stream/flyball v0.0.0-20270102235311-d9d529b1c5ef
+	github.com/flyball-stream/flyball v0.0.0-20270103024543-180c73de6fce
 	github.com/jhump/protoreflect/v2 v2.0.1
 	github.com/twmb/avro v1.11.0
 	github.com/twmb/franz-go/pkg/sr v1.9.0
