@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -143,4 +144,55 @@ func TestMicroBatchesFillBehindASlowStep(t *testing.T) {
 			t.Errorf("%d batches, want %d or so", len(batches), n/size)
 		}
 	})
+}
+
+// TestDrainFollowsWaitingBarrier drains a job while the barrier of a savepoint waits for the end of a micro-batch. A
+// run from that savepoint must find its window still open.
+func TestDrainFollowsWaitingBarrier(t *testing.T) {
+	t.Parallel()
+	for _, every := range []int{100, 1} { // with 1, a periodic checkpoint waits in place of the savepoint
+		virtual.Test(t, func(t *testing.T) {
+			const n = 1000
+			src := &scripted{order: []string{"a"}, splits: map[string][]cue{}}
+			for i := range n {
+				src.splits["a"] = append(src.splits["a"], cue{time.Millisecond, ev{At: int64(i)}})
+			}
+			midway := make(chan struct{}, 2) // for both runs
+			src.fail = func(e ev) error {
+				if e.At == n/2 {
+					midway <- struct{}{}
+				}
+				return nil
+			}
+			cfg := Config{Dir: t.TempDir(), Parallelism: 1, Linger: 50 * time.Millisecond, MicroBatch: &MicroBatch{
+				Interval: time.Second, Every: every,
+				Policy: func() governor.BatchPolicy { return governor.FixedBatch(n) },
+			}}
+			var first atomic.Uint64
+			cfg.Events.Checkpoint = func(c stats.Checkpoint) { first.CompareAndSwap(0, c.ID) }
+
+			drained, _, build := windowed(src)
+			r := runJob(t, cfg, build)
+			<-midway
+			time.AfterFunc(100*time.Millisecond, r.Drain)
+			if every > 1 {
+				if _, err := r.Savepoint(t.Context(), "before"); err != nil {
+					t.Error(err)
+				}
+			}
+			r.end(false)
+			if got := total(drained.all()); got == 0 || got == n {
+				t.Fatalf("every %d: the drain came behind %d records, want it within the micro-batch", every, got)
+			}
+
+			cfg.From = first.Load()
+			out, late, build := windowed(src)
+			out.lenient, late.lenient = true, true
+			runJob(t, cfg, build).end(false)
+			if got := total(out.all()); got != n || len(late.all()) > 0 {
+				t.Errorf("every %d: got %d records in the window and %d late ones, want %d and none",
+					every, got, len(late.all()), n)
+			}
+		})
+	}
 }

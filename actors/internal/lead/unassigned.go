@@ -9,16 +9,16 @@ import (
 
 // Splits that are in no task's part of a checkpoint
 //
-// Invariant: a checkpoint that has a split has all splits of the same listing and of the earlier ones, except those
+// Invariant: a checkpoint that has a split has all splits of the same listing and of the earlier ones, except splits
 // that the source has forgotten. A restore depends on that: a bounded source is not listed again, and a growing one
 // does not divide a known file again.
 //
 // A barrier may wait in a task for the end of a micro-batch or a transaction. Meanwhile the task takes further splits,
-// even those of a listing that followed the barrier. So the Leader collects listings until it has all parts.
+// even from a listing that followed the barrier. So the Leader collects listings until it has all parts.
 
 // unassignedSplits has the splits that no task had when the barriers of a checkpoint were sent.
 type unassignedSplits struct {
-	known map[*source][]snapshot.SplitOffset // at that time, with those that earlier attempts have finished
+	known map[*source][]snapshot.SplitOffset // at that time, with the splits that earlier attempts have finished
 	later []message.SplitsFound              // in order
 }
 
@@ -61,7 +61,7 @@ func (s *Splits) addUnassigned(parts map[message.TaskID]snapshot.TaskSnapshot, u
 	}
 }
 
-// missing returns the splits that a checkpoint needs of a source, beside those in the parts of its tasks.
+// missing returns the splits of a source that a checkpoint needs and the parts of its tasks lack.
 func (u unassignedSplits) missing(src *source, inParts map[string]bool) []snapshot.SplitOffset {
 	var added []snapshot.SplitOffset
 	isAdded := map[string]bool{}

@@ -33,6 +33,13 @@ func (b *microBatch) extend(deadline operator.Timestamp) {
 	}
 }
 
+// takeInjected returns the checkpoints that wait for the end of the micro-batch, which then ends without them.
+func (b *microBatch) takeInjected() []message.Inject {
+	injected := b.injected
+	b.injected, b.endsWithBarrier = nil, false
+	return injected
+}
+
 // mayEmit reports whether the source may emit a batch now.
 func (s *source) mayEmit() bool {
 	if s.env.Conditions.Outgrown.Load() {
@@ -88,13 +95,12 @@ func (s *source) endBatch() error {
 	if !s.mayCut() || b.endsWithBarrier && len(b.injected) == 0 {
 		return nil
 	}
-	b.isOpen, b.endsWithBarrier = false, false
-	for _, m := range b.injected {
+	b.isOpen = false
+	for _, m := range b.takeInjected() {
 		if err := s.startCheckpoint(m); err != nil {
 			return err
 		}
 	}
-	b.injected = b.injected[:0]
 	s.env.SendToLeader(message.BatchRead{Batch: b.number, Records: b.read})
 	return s.chain.endBatch(b.number)
 }

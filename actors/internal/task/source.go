@@ -552,8 +552,10 @@ func (s *source) finish() error {
 	return s.chain.finish(completenessOf(s.load.final), s.load.final.BadRows)
 }
 
-// drain ends the stream at the next offsets at which no unit is open.
+// drain ends the stream at the next offsets at which no unit is open. Barriers that wait go first: a run may resume
+// from their checkpoints, and would find event time at its end.
 func (s *source) drain(m message.Drain) error {
+	s.cut.injected = append(s.cut.injected, s.microBatch.takeInjected()...)
 	s.cut.drains, s.supply.isLoading = true, m.Completeness == message.Loading
 	return s.proceed()
 }
