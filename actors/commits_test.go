@@ -114,8 +114,9 @@ func TestCommitTakesOneSync(t *testing.T) {
 		time.Sleep(time.Second)
 		syncsBefore, before := syncs(), r.Stats().Commits.Completed
 		out.follow(t, began, 2*time.Second)
-		if got, n := syncs()-syncsBefore, r.Stats().Commits.Completed-before; got != n || n < 70 || n > 80 {
-			t.Errorf("got %d syncs for %d commits, want one each %v", got, n, freshGap)
+		got, n := syncs()-syncsBefore, r.Stats().Commits.Completed-before
+		if got != n*int64(*hosts) || n < 70 || n > 80 {
+			t.Errorf("got %d syncs for %d commits, want one for each host each %v", got, n, freshGap)
 		}
 
 		time.Sleep(time.Minute)
@@ -187,10 +188,11 @@ func TestRefusedCommitIsNotPublished(t *testing.T) {
 	}
 }
 
+// TestReadersSeeLog has one host, because one directory of several cannot tell which commits all hosts have logged.
 func TestReadersSeeLog(t *testing.T) {
 	t.Parallel()
 	virtual.Test(t, func(t *testing.T) {
-		out, cfg := newFreshLedger(), Config{Dir: t.TempDir(), CommitGap: freshGap}
+		out, cfg := newFreshLedger(), Config{Dir: t.TempDir(), CommitGap: freshGap, Hosts: 1}
 		g, r := out.graph(t), runJob(t, cfg, out.build)
 		time.Sleep(time.Second)
 		synctest.Wait()
@@ -210,11 +212,12 @@ func TestReadersSeeLog(t *testing.T) {
 	})
 }
 
+// TestDamagedLogIsReported has one host, because a restore would use the logs of others.
 func TestDamagedLogIsReported(t *testing.T) {
 	t.Parallel()
 	for _, damage := range []func(string) error{os.Remove, func(path string) error { return os.Truncate(path, 2000) }} {
 		virtual.Test(t, func(t *testing.T) {
-			out, cfg := newFreshLedger(), Config{Dir: t.TempDir(), CommitGap: freshGap}
+			out, cfg := newFreshLedger(), Config{Dir: t.TempDir(), CommitGap: freshGap, Hosts: 1}
 			r := runJob(t, cfg, out.build)
 			time.Sleep(time.Second)
 			cfg.Dir = crashImage(t, r)
