@@ -3,6 +3,7 @@ package lead
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 
 	"github.com/flyball-stream/flyball/actors/message"
@@ -37,5 +38,39 @@ func TestUnassignedSplitsAreCopiedOnce(t *testing.T) {
 	}
 	if few, many := cost(1000), cost(20_000); many > 1.5*few {
 		t.Errorf("a split costs %.0f bytes among 20,000 and %.0f among 1,000", many, few)
+	}
+}
+
+// TestMissingSplits completes a checkpoint in which the split "taken" has overtaken a barrier. The split "again" was
+// finished, has been forgotten, and is listed anew.
+func TestMissingSplits(t *testing.T) {
+	listing := func(step, host string, ids ...string) message.SplitsFound {
+		found := message.SplitsFound{Step: step, Host: host}
+		for _, id := range ids {
+			found.Splits = append(found.Splits, message.Split{Split: operator.Split{ID: id}})
+		}
+		return found
+	}
+	src := &source{step: &plan.Step{Name: "in"}, host: "a"}
+	u := unassignedSplits{
+		known: map[*source][]snapshot.SplitOffset{src: {{ID: "waiting"}, {ID: "again", Done: true}}},
+		later: []message.SplitsFound{
+			listing("other", "a", "other step"),
+			listing("in", "b", "other host"),
+			listing("in", "a", "again"),
+			listing("in", "a", "taken", "sibling"),
+			listing("in", "a", "behind the barriers"),
+		},
+	}
+
+	var got []string
+	for _, split := range u.missing(src, map[string]bool{"taken": true}) {
+		got = append(got, split.ID)
+		if split.Done {
+			t.Errorf("split %q counts as read", split.ID)
+		}
+	}
+	if want := []string{"waiting", "again", "sibling"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
