@@ -3,14 +3,14 @@ module github.com/flyball-stream/flyball/cluster/cmd/flyball-sql
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270103042049-1b56fd548144
-	github.com/flyball-stream/flyball/dataflow/aws v0.0.0-20270103042049-1b56fd548144
-	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270103042049-1b56fd548144
-	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270103042049-1b56fd548144
-	github.com/flyball-stream/flyball/dataflow/parquet v0.0.0-20270103042049-1b56fd548144
-	github.com/flyball-stream/flyball/dataflow/postgres v0.0.0-20270103042049-1b56fd548144
-	github.com/flyball-stream/flyball/dataflow/registry v0.0.0-20270103042049-1b56fd548144
-	github.com/flyball-stream/flyball/dataflow/sql v0.0.0-20270103042049-1b56fd548144
+	github.com/flyball-stream/flyball v0.0.0-20270103050628-dfdeeabcbc99
+	github.com/flyball-stream/flyball/dataflow/aws v0.0.0-20270103050628-dfdeeabcbc99
+	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270103050628-dfdeeabcbc99
+	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270103050628-dfdeeabcbc99
+	github.com/flyball-stream/flyball/dataflow/parquet v0.0.0-20270103050628-dfdeeabcbc99
+	github.com/flyball-stream/flyball/dataflow/postgres v0.0.0-20270103050628-dfdeeabcbc99
+	github.com/flyball-stream/flyball/dataflow/registry v0.0.0-20270103050628-dfdeeabcbc99
+	github.com/flyball-stream/flyball/dataflow/sql v0.0.0-20270103050628-dfdeeabcbc99
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/minio/minio-go/v7 v7.4.1
 	github.com/twmb/franz-go v1.22.4
