@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/internal/balancer"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor/workload"
 )
@@ -44,7 +45,7 @@ func checkBalance(p *plan.Plan, cfg *Config) error {
 		return errors.New("key groups do not move between micro-batches; leave -batch out")
 	}
 	for _, s := range p.Graph.Steps {
-		if s.Source != nil && !s.Source.Source.Replayable() {
+		if s.Source != nil && !operator.IsLossless(s.Source.Source) {
 			return fmt.Errorf("step %q cannot read its input again, and a move that fails would lose records", s.Name)
 		}
 	}

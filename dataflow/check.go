@@ -207,13 +207,11 @@ func (g *Graph) checkConnector(s *plan.Step, guarantee Guarantee) {
 			"or set such records aside with TryMap before the sink")
 	}
 
-	if s.Source != nil && s.Source.Source != nil && guarantee != BestEffort && !s.Source.Source.Replayable() {
-		fail("the source cannot be read again after a failure, so the flow cannot be %v; "+
-			"read from a replayable source or define the flow as %v", guarantee, BestEffort)
+	if s.Source != nil && s.Source.Source != nil {
+		g.checkSourceGuarantee(s.Source, guarantee, fail)
 	}
-	if s.Sink != nil && g.plan.ExactlyOnce && s.Sink.Delivery() == operator.AtLeastOnce {
-		fail("the sink shows records before their checkpoint, so the flow cannot be %v; "+
-			"write to a transactional sink or define the flow as %v", guarantee, AtLeastOnce)
+	if s.Sink != nil && g.plan.ExactlyOnce {
+		checkExactSink(s.Sink, fail)
 	}
 }
 

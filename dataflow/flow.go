@@ -18,10 +18,11 @@ import (
 type Guarantee int
 
 // The guarantees. In ExactlyOnce and AtLeastOnce flows, state contains the effect of
-// every record exactly once. BestEffort flows may lose records.
+// every record exactly once, except for the repeats that a queue passes to an AtLeastOnce
+// flow. BestEffort flows may lose records.
 const (
 	// ExactlyOnce flows show every effect of every record once. Their sources must be
-	// replayable and their sinks transactional or idempotent.
+	// replayable or drop repeats by ID, and their sinks transactional or idempotent.
 	ExactlyOnce Guarantee = iota
 	// AtLeastOnce flows may show some output again after a failure.
 	AtLeastOnce

@@ -229,14 +229,6 @@ func (p *poster) checkOptions() error {
 	return nil
 }
 
-// rewound returns the latest checkpoint if an attempt resumes from an older one, or else 0.
-func rewound(s operator.Site) uint64 {
-	if n := len(s.Kept); n > 0 && s.Kept[n-1] > s.Restored {
-		return s.Kept[n-1]
-	}
-	return 0
-}
-
 // A directSink is the sink of [AtOnce]. It is its own writer, because Write returns only when all records are sent.
 type directSink[T any] struct {
 	direct

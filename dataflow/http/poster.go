@@ -103,7 +103,7 @@ func (p committed) Check(ctx context.Context, t operator.Trial) error {
 }
 
 func (p committed) claim(site operator.Site) error {
-	if latest := rewound(site); latest > 0 && !p.allowsRepeats {
+	if latest := site.Rewound(); latest > 0 && !p.allowsRepeats {
 		return operator.Permanent(fmt.Errorf("the receiver has the records up to checkpoint %d, and would get those "+
 			"after checkpoint %d again under new idempotency keys; resume from the latest checkpoint, or "+
 			remedy.Say("use the option http.AllowRepeats"), latest, site.Restored))

@@ -88,7 +88,7 @@ func (s *source) Start(ctx context.Context, site operator.Site) error {
 
 func (s *source) start(ctx context.Context, site operator.Site, listens bool) error {
 	s.site = site
-	if latest := rewound(site); latest > 0 {
+	if latest := site.Rewound(); latest > 0 {
 		gap := fmt.Sprintf("the webhooks between checkpoints %d and %d were answered, and will not come again",
 			site.Restored, latest)
 		if !s.AllowGaps {

@@ -30,12 +30,12 @@
 // The engine looks for these interfaces with [As]:
 //
 //   - source: [Buffered], [CachedLister], [Catcher], [Checker], [Committer], [Describer], [Endless], [Forgetter],
-//     [Keeper], [Loader], [Located], [Omitter], [Pacer], [Poller], [Pruner], [Rereader], [Reserver], [ResourceReader],
-//     [Restorer], [Resumer], [Rewinder], [SplitDescriber], [Starter], [Unordered]
-//   - reader: [Acknowledger], [Advancer], [Continuer], [Reopener], [Urger], and a method Origin() Origin
+//     [Keeper], [Loader], [Located], [Omitter], [Pacer], [Poller], [Pruner], [Redeliverer], [Rereader], [Reserver],
+//     [ResourceReader], [Restorer], [Resumer], [Rewinder], [SplitDescriber], [Starter], [Unordered]
+//   - reader: [Acknowledger], [Advancer], [Continuer], [Reopener], [Urger], [WatermarkHolder], and a method Origin() Origin
 //   - sink: [Backlogger], [Buffered], [Checker], [Claimer], [CommitCoster], [Describer], [Expirer], [Forgetter],
-//     [GroupCommitter], [GroupMember], [Keeper], [Located], [Progressor], [ResourceWriter], [Sharded], [Starter],
-//     [TokenChecker]
+//     [GroupCommitter], [GroupMember], [Keeper], [Located], [Progressor], [Repeater], [ResourceWriter], [Sharded],
+//     [Starter], [TokenChecker]
 //   - writer: [BarrierPreparer], [Filler]
 //   - transaction: [Remainder]
 //   - format: [Checker], [Starter], and format.Checker

@@ -57,6 +57,7 @@ var hooks = []hook{
 	{reflect.TypeFor[Pacer](), RoleSource},
 	{reflect.TypeFor[Poller](), RoleSource},
 	{reflect.TypeFor[Pruner](), RoleSource},
+	{reflect.TypeFor[Redeliverer](), RoleSource},
 	{reflect.TypeFor[Rereader](), RoleSource},
 	{reflect.TypeFor[Reserver](), RoleSource},
 	{reflect.TypeFor[ResourceReader](), RoleSource},
@@ -71,6 +72,7 @@ var hooks = []hook{
 	{reflect.TypeFor[Continuer](), RoleReader},
 	{reflect.TypeFor[Reopener](), RoleReader},
 	{reflect.TypeFor[Urger](), RoleReader},
+	{reflect.TypeFor[WatermarkHolder](), RoleReader},
 	{reflect.TypeFor[originReader](), RoleReader},
 
 	{reflect.TypeFor[Backlogger](), RoleSink},
@@ -80,6 +82,7 @@ var hooks = []hook{
 	{reflect.TypeFor[GroupCommitter](), RoleSink},
 	{reflect.TypeFor[GroupMember](), RoleSink},
 	{reflect.TypeFor[Progressor](), RoleSink},
+	{reflect.TypeFor[Repeater](), RoleSink},
 	{reflect.TypeFor[ResourceWriter](), RoleSink},
 	{reflect.TypeFor[Sharded](), RoleSink},
 	{reflect.TypeFor[TokenChecker](), RoleSink},

@@ -37,7 +37,8 @@ type Source interface {
 	// [Reader.Offset], or at the beginning if offset is nil.
 	Open(ctx context.Context, s Split, offset []byte) (Reader, error)
 	// Replayable reports whether a reader opened at an offset returns exactly the
-	// same records as the first time. Exactly-once flows require it.
+	// same records as the first time. Only a best-effort flow may have a source
+	// that is neither replayable nor a [Redeliverer].
 	Replayable() bool
 }
 

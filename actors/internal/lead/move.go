@@ -335,7 +335,7 @@ func (s *Splits) checkReaders(tasks []message.TaskID, hosts []string) error {
 		case src.hasReaders(next):
 		case len(next) == 0:
 			return fmt.Errorf("step %q would have no task on %s, which has input of its own", src.step.Name, src.host)
-		case !src.step.Source.Source.Replayable():
+		case !operator.IsLossless(src.step.Source.Source):
 			return fmt.Errorf("step %q cannot read its input again, so no other task can continue it", src.step.Name)
 		case slices.ContainsFunc(src.readers, isReading) && !slices.ContainsFunc(next, canRead):
 			return fmt.Errorf("the tasks of step %q that would remain have ended their input", src.step.Name)

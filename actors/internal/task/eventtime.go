@@ -62,11 +62,14 @@ func (m *merger) merge(inputs []*input) (risen bool) {
 type splitTime struct {
 	disorder time.Duration
 	latest   operator.Timestamp // MinTimestamp before the first record
+
+	isHeld bool               // see [operator.WatermarkHolder]
+	held   operator.Timestamp // the watermark meanwhile
 }
 
 // newSplitTime continues from a watermark. It is MinTimestamp for a split that has not been read.
 func newSplitTime(disorder time.Duration, watermark operator.Timestamp) splitTime {
-	s := splitTime{disorder, operator.MinTimestamp}
+	s := splitTime{disorder: disorder, latest: operator.MinTimestamp}
 	if watermark > operator.MinTimestamp {
 		s.latest = watermark.Add(disorder)
 	}
@@ -80,8 +83,14 @@ func (s *splitTime) observe(times []operator.Timestamp) {
 	}
 }
 
+// hold keeps the watermark where it is, or releases it.
+func (s *splitTime) hold(isHeld bool) { s.held, s.isHeld = s.watermark(), isHeld }
+
 // watermark returns the watermark. A record with that very time is not late.
 func (s *splitTime) watermark() operator.Timestamp {
+	if s.isHeld {
+		return s.held
+	}
 	if s.latest == operator.MinTimestamp {
 		return operator.MinTimestamp
 	}

@@ -79,6 +79,7 @@ type fetched struct {
 	continues    time.Duration      // see [operator.Continuer]
 	reached      operator.Timestamp // see [operator.Advancer]
 	isUrgent     bool               // see [operator.Urger]
+	isHeld       bool               // see [operator.WatermarkHolder]
 }
 
 // readerClosed is the last message of a reader that was told to close.
@@ -185,16 +186,14 @@ func (s *source) reportClosed(hasEnded bool) {
 
 // fetchAll fetches batches, beginning with f. It reports whether it has sent the end of the split or an error.
 func (s *source) fetchAll(ctx context.Context, r *reader, in operator.Reader, f *fetched) (hasEnded bool) {
-	continuer, _ := operator.As[operator.Continuer](in)
-	advancer, _ := operator.As[operator.Advancer](in)
-	urger, _ := operator.As[operator.Urger](in)
+	hooks := batchHooksOf(in)
 	shape, now := s.step.Outputs[0], s.env.Clock.Now // a method value allocates
 	polls := s.spec.Advance != nil && s.grows()
 	for isLoading := r.isLoading; ; {
 		f.Fetch = operator.Fetch{Batch: shape.New(), Most: f.maxRecords, Now: now, Loading: isLoading, Polling: polls}
 		f.took = s.measureReader(r, func() { f.offset, f.err = operator.ReadBatch(ctx, in, &f.Fetch) })
 		f.reopenCost, f.arrived = reopenCost(in), now()
-		f.describeEnd(continuer, advancer, urger)
+		f.describeEnd(hooks)
 		if ctx.Err() != nil {
 			f.Release()
 			return false
@@ -212,10 +211,27 @@ func (s *source) fetchAll(ctx context.Context, r *reader, in operator.Reader, f 
 	}
 }
 
-// describeEnd asks the reader about the end of the batch. Each interface may be nil.
-func (f *fetched) describeEnd(c operator.Continuer, a operator.Advancer, u operator.Urger) {
+// batchHooks are the optional interfaces by which a reader describes the end of a batch. Each may be nil.
+type batchHooks struct {
+	continuer operator.Continuer
+	advancer  operator.Advancer
+	urger     operator.Urger
+	holder    operator.WatermarkHolder
+}
+
+func batchHooksOf(in operator.Reader) (h batchHooks) {
+	h.continuer, _ = operator.As[operator.Continuer](in)
+	h.advancer, _ = operator.As[operator.Advancer](in)
+	h.urger, _ = operator.As[operator.Urger](in)
+	h.holder, _ = operator.As[operator.WatermarkHolder](in)
+	return h
+}
+
+// describeEnd asks the reader about the end of the batch.
+func (f *fetched) describeEnd(hooks batchHooks) {
+	c, a, u, h := hooks.continuer, hooks.advancer, hooks.urger, hooks.holder
 	f.continues, f.reached = 0, operator.MinTimestamp
-	if c == nil && a == nil && u == nil || f.err != nil && f.err != io.EOF {
+	if c == nil && a == nil && u == nil && h == nil || f.err != nil && f.err != io.EOF {
 		return
 	}
 	err := operator.Call(func() error {
@@ -223,6 +239,7 @@ func (f *fetched) describeEnd(c operator.Continuer, a operator.Advancer, u opera
 			f.continues = c.Continues()
 		}
 		f.isUrgent = u != nil && u.Urgent()
+		f.isHeld = h != nil && h.HoldsWatermark()
 		if a != nil {
 			f.reached = min(a.Reached(), operator.MaxTimestamp-1) // the highest one would end the input
 		}
@@ -265,14 +282,15 @@ func (s *source) updateSilence() (becameIdle bool) {
 	for _, split := range s.splits {
 		silence, wasStalled := s.silence(split), split.isStalled
 		split.isStalled = silence >= stallTime
-		becomesIdle := !split.isIdle && s.spec.Idle > 0 && silence >= s.spec.Idle
+		mayIdle := !split.isIdle && !split.time.isHeld && s.spec.Idle > 0
+		becomesIdle := mayIdle && silence >= s.spec.Idle
 		if becomesIdle {
 			split.isIdle, becameIdle = true, true
 		}
 		if becomesIdle || split.isStalled != wasStalled {
 			s.rank(split)
 		}
-		isIdleSoon := !split.isIdle && s.spec.Idle > 0 && s.spec.Idle-silence <= 3*MaxRest
+		isIdleSoon := mayIdle && !becomesIdle && s.spec.Idle-silence <= 3*MaxRest
 		needsTicks = needsTicks || split.reader != nil && (!split.isStalled || isIdleSoon)
 	}
 	s.meter.NeedsTicks.Store(needsTicks)

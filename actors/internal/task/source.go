@@ -333,6 +333,8 @@ func (s *source) emit(split *openSplit) error {
 	split.ready, split.Offset, split.hasEmitted = nil, f.offset, true
 	s.setContinues(split, f.continues)
 	s.recordEmitted(f)
+	split.time.hold(f.isHeld)
+	split.isIdle = split.isIdle && !f.isHeld
 	if f.isUrgent {
 		s.checkpoints.reportUrgent()
 	}
