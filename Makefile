@@ -7,7 +7,8 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory --warn-undefined-variables
 
 # CONNECTORS are the modules whose tests use servers, the slowest first. Enter a new connector here and in go.work.
 CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders \
-	dataflow/parquet test/lake examples/regions examples/service dataflow/registry dataflow/aws
+	dataflow/parquet test/lake examples/regions examples/service dataflow/registry dataflow/aws test/queues \
+	dataflow/brokers dataflow/nats test/databases examples/sensors
 
 # SQL are more such modules. Their tests start hundreds of flows, so only `make stress NAME=sql` has the race detector.
 SQL := dataflow/sql cluster/cmd/flyball-sql
@@ -175,6 +176,7 @@ $(WEB_TOOLS): $(WEB)/package-lock.json
 servers: ## Start the servers that tests of connectors and examples use, on loopback; needs Java, Maven and micromamba
 	@brokers=$$(test/servers/kafka.sh start "$(SERVERS)/kafka"); echo "export KAFKA_BROKERS=$$brokers"
 	@stores=$$(test/servers/objects.sh start "$(SERVERS)/objects"); echo "export OBJECT_STORES='$$stores'"
+	@brokers=$$(test/servers/brokers.sh start "$(SERVERS)/brokers"); echo "export BROKERS='$$brokers'"
 	@python=$$(test/servers/pyarrow.sh "$(SERVERS)/pyarrow"); echo "export PYARROW_PYTHON=$$python"
 	@python=$$(test/servers/webhooks.sh "$(SERVERS)/webhooks"); echo "export WEBHOOKS_PYTHON=$$python"
 	@url=$$(test/servers/postgres.sh start "$(SERVERS)/postgres"); echo "export POSTGRES_URL=$$url"

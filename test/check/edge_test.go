@@ -12,7 +12,9 @@ const (
 	promised = language + ` cluster dataflow/blob dataflow/blob/blobtest dataflow/dataflowtest dataflow/durable
 		dataflow/http dataflow/kafka dataflow/kafka/chunks dataflow/kafka/transactions dataflow/operator dataflow/outbox
 		dataflow/postgres dataflow/registry dataflow/registry/avro dataflow/registry/protobuf dataflow/remote
-		dataflow/secret dataflow/spatial dataflow/spatial/geojson dataflow/sql dataflow/watch dataflow/aws`
+		dataflow/secret dataflow/spatial dataflow/spatial/geojson dataflow/sql dataflow/watch dataflow/aws
+		dataflow/queue dataflow/nats dataflow/brokers dataflow/brokers/mqtt dataflow/brokers/rabbitmq
+		dataflow/brokers/redis dataflow/sqldb`
 
 	// engine has the packages that users can import, but must not. The list must not grow.
 	engine = `actors actors/env actors/host actors/memory actors/message actors/meter actors/restore actors/snapshot

@@ -1,0 +1,55 @@
+package queue
+
+import "time"
+
+// A pace decides when a source asks for a commit, because the broker waits for acknowledgements. It has no clock.
+//
+// Some brokers have a lower limit than the window, and do not tell. A source would then read that many messages for each
+// checkpoint. So the pace looks for a count at which deliveries stop, and go on right after the acknowledgement.
+type pace struct {
+	patience time.Duration // for which a message may wait for a commit; 0 means until the next checkpoint
+	urged    uint64        // deliveries up to the latest request
+	since    time.Time     // when the first one after that was taken
+
+	receivedAt time.Time
+	ackedAt    time.Time
+	stalled    int // unacknowledged messages at ackedAt, if none had come for a while
+	suspected  int // the value of stalled when deliveries last went on at once
+	limit      int // of the broker, or 0
+}
+
+// stallTime is both the silence before an acknowledgement and the delay after it by which a limit shows.
+const stallTime = 250 * time.Millisecond
+
+func (p *pace) acknowledged(outstanding int, now time.Time) {
+	p.ackedAt, p.stalled = now, 0
+	if now.Sub(p.receivedAt) >= stallTime {
+		p.stalled = outstanding
+	}
+}
+
+func (p *pace) received(outstanding int, now time.Time) {
+	if p.stalled > 0 && now.Sub(p.ackedAt) < stallTime {
+		if p.stalled == p.suspected {
+			p.limit = p.stalled
+		}
+		p.suspected = p.stalled
+	}
+	// While an acknowledgement is under way, its messages still count.
+	if outstanding > 2*p.limit {
+		p.limit = 0
+	}
+	p.receivedAt, p.stalled = now, 0
+}
+
+// isDue reports whether some pending messages need a commit now. If not, it returns when they will, or the zero time.
+func (p *pace) isDue(pending, window int, now time.Time) (bool, time.Time) {
+	if 2*pending >= window || p.limit > 0 && pending >= p.limit {
+		return true, time.Time{}
+	}
+	if p.patience == 0 {
+		return false, time.Time{}
+	}
+	due := p.since.Add(p.patience)
+	return !now.Before(due), due
+}

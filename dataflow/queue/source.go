@@ -1,0 +1,189 @@
+package queue
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/format"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
+)
+
+const (
+	splitID = "messages"
+
+	defaultWindow = 10_000
+	maxWindow     = 1<<16 - 1 // the limit of AMQP and MQTT
+
+	// The buffer of a source has between leastBuffer and mostBuffer bytes. As many again are left to the driver's client.
+	leastBuffer, mostBuffer = 2 << 20, 16 << 20
+	// receiptBytes is the memory that the source and a client need for an unacknowledged message.
+	receiptBytes = 256
+)
+
+// A source reads a queue. It has one split, so one host consumes.
+type source struct {
+	queue        Queue
+	format       any
+	window       int
+	dedupeWithin time.Duration
+	keepsLetters bool // dead letters go to a stream, so their repeats must be dropped, too
+	allowsGaps   bool
+
+	restoredName string // of the subscription in the latest checkpoint, if any
+
+	// Start sets the other fields.
+	site operator.Site
+	turn chan struct{} // has an element while a reader on this host consumes
+}
+
+var _ interface {
+	operator.Buffered
+	operator.Checker
+	operator.Endless
+	operator.Poller
+	operator.Redeliverer
+	operator.Restorer
+	operator.SplitDescriber
+	operator.Starter
+} = (*source)(nil)
+
+//go:noinline
+func newSource(g *dataflow.Graph, name string, from Queue, f any) *source {
+	g.Need(name, "queue", from)
+	if g.Need(name, "format", f) {
+		if c, ok := operator.As[format.Checker](f); ok {
+			if err := c.CheckDecode(); err != nil {
+				g.Fail(name, err)
+			}
+		}
+	}
+	return &source{queue: from, format: f, window: defaultWindow}
+}
+
+func (s *source) untyped() *source { return s }
+
+// Unwrap lets the engine find the optional interfaces of the queue.
+func (s *source) Unwrap() any {
+	if r, ok := s.queue.(Releaser); ok {
+		return reservation{s, r}
+	}
+	return s.queue
+}
+
+func (s *source) Grows() bool      { return true }
+func (s *source) Endless() bool    { return true }
+func (s *source) Polls() bool      { return true }
+func (s *source) Replayable() bool { return false }
+
+func (s *source) Redelivery() operator.Redelivery {
+	return operator.Redelivery{DroppedWithin: s.dedupeWithin, Remedy: remedy.Say("use the option queue.Deduplicate")}
+}
+
+func (s *source) Buffers(int) (least, most int64) {
+	receipts := int64(s.window) * receiptBytes
+	return 2*leastBuffer + receipts, 2*mostBuffer + receipts
+}
+
+// bufferBytes returns the size of the buffer in the current attempt.
+func (s *source) bufferBytes() int {
+	if s.site.Buffers == 0 {
+		return mostBuffer
+	}
+	return max(leastBuffer, (int(s.site.Buffers)-s.window*receiptBytes)/2)
+}
+
+// Splits keeps the name of the subscription in the split, so that it stays when the step is renamed.
+func (s *source) Splits(context.Context) ([]operator.Split, error) {
+	return []operator.Split{{ID: splitID, Payload: []byte(s.subscriptionName(s.site.State, s.site.Step))}}, nil
+}
+
+func (s *source) Restored(positions []operator.Committed) {
+	s.restoredName = ""
+	for _, p := range positions {
+		s.restoredName = string(p.Split.Payload)
+	}
+}
+
+func (s *source) subscriptionName(state, step string) string {
+	if s.restoredName != "" {
+		return s.restoredName
+	}
+	// MQTT promises only 23 characters.
+	return fmt.Sprintf("flyball-%015x", xxhash.Sum64String(state+"/"+step)>>4)
+}
+
+func (s *source) DescribeSplit(_ operator.Split, offset []byte) (name, where string) {
+	p, err := parsePosition(offset)
+	if err != nil {
+		return s.queue.String(), ""
+	}
+	return s.queue.String(), fmt.Sprintf("%d messages", p.taken)
+}
+
+func (s *source) Start(ctx context.Context, site operator.Site) error {
+	s.site, s.turn = site, make(chan struct{}, 1)
+	if err := operator.RoleFormat.Start(ctx, site, s.format); err != nil {
+		return err
+	}
+	return s.checkStart(ctx, site)
+}
+
+// Check returns the error of Start.
+func (s *source) Check(ctx context.Context, t operator.Trial) error {
+	if err := checkPositions(t.Positions); err != nil {
+		return err
+	}
+	if err := checkFormat(ctx, t, s.format); err != nil || t.IsRepeated {
+		return err
+	}
+	return s.checkStart(ctx, trialSite(t))
+}
+
+// checkPositions returns an error if another kind of source has written the positions.
+func checkPositions(positions []operator.Committed) error {
+	for _, p := range positions {
+		if _, err := parsePosition(p.Offset); err != nil || p.Split.ID != splitID {
+			return errOtherSource()
+		}
+	}
+	return nil
+}
+
+func (s *source) checkStart(ctx context.Context, site operator.Site) error {
+	if latest := site.Rewound(); latest > 0 {
+		gap := fmt.Sprintf("the messages between checkpoints %d and %d were acknowledged, and will not come again",
+			site.Restored, latest)
+		if !s.allowsGaps {
+			return operator.Permanent(fmt.Errorf("%s; resume from the latest checkpoint, or %s",
+				gap, remedy.Say("use the option queue.AllowGaps")))
+		}
+		site.Log.Warn(gap)
+	}
+	return probe(ctx, site, s.queue)
+}
+
+// A reservation has the optional interfaces of a source whose queue is a [Releaser].
+type reservation struct {
+	source *source
+	queue  Releaser
+}
+
+var _ interface {
+	operator.Forgetter
+	operator.Reserver
+} = reservation{}
+
+func (r reservation) Unwrap() any { return r.queue }
+
+func (r reservation) Reserved(s operator.Split) string { return r.queue.Reserved(string(s.Payload)) }
+
+func (r reservation) Forget(ctx context.Context, of operator.Recovery) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return r.queue.Release(ctx, r.source.subscriptionName(of.State, of.Step))
+}

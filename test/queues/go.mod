@@ -1,0 +1,7 @@
+module github.com/flyball-stream/flyball/test/queues
+
+go 1.26.0
+
+require github.com/flyball-stream/flyball v0.0.0
+
+replace github.com/flyball-stream/flyball => ../..
