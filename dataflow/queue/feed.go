@@ -185,7 +185,8 @@ func (f *feed) take(isPolling bool, decode func([]Delivery) (int, error)) (news,
 	}
 	b.take(n, now)
 	isUrgent, due := b.urge(now)
-	return news{taken: n, isConnected: true, isUrgent: isUrgent, isHeld: b.isHeld(), end: b.takeEnd(), due: due}, nil
+	isHeld := b.isHeld() || n == 0 && b.isFull() // the wait for a commit is no quiet input either
+	return news{taken: n, isConnected: true, isUrgent: isUrgent, isHeld: isHeld, end: b.takeEnd(), due: due}, nil
 }
 
 // await waits for a change, or for a time unless that is zero.

@@ -89,6 +89,11 @@ func (b *inbox) received() uint64 { return b.acked + uint64(len(b.receipts)) }
 func (b *inbox) taken() uint64    { return b.received() - uint64(len(b.queued)) }
 func (b *inbox) room() int        { return max(0, b.window-len(b.receipts)-b.discarded) }
 
+// isFull reports whether no delivery can come before the next commit.
+func (b *inbox) isFull() bool {
+	return b.room() == 0 || b.nextWindow > 0 || b.pace.limit > 0 && len(b.receipts) == b.pace.limit
+}
+
 // nextLimit returns the limit for the next call of Receive, or 0 if the window is full. It starts low, because the size
 // of messages is not known yet.
 func (b *inbox) nextLimit() int {

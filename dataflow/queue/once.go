@@ -6,12 +6,29 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // dropRepeats adds the steps of [Deduplicate]. All messages have one key, because keys by ID would mix up their order.
-func dropRepeats[T any](all dataflow.Stream[Message[T]], name string, within time.Duration) dataflow.Stream[Message[T]] {
-	keyed := dataflow.KeyBy(all, name+"-ids", func(Message[T]) int { return 0 })
-	return dataflow.Process(keyed, name+"-once", func() *deduper[T] { return &deduper[T]{ids: newSeenIDs(within)} })
+func dropRepeats[T any](
+	all dataflow.Stream[Message[T]], source *plan.Step, within time.Duration,
+) dataflow.Stream[Message[T]] {
+	keyed := dataflow.KeyBy(all, source.Name+"-ids", func(Message[T]) int { return 0 })
+	newDeduper := func() *deduper[T] { return &deduper[T]{ids: newSeenIDs(within)} }
+	return dataflow.Process(keyed, source.Name+onceSuffix, newDeduper, followAliases(source))
+}
+
+const onceSuffix = "-once"
+
+// followAliases lets the IDs follow a source that is renamed.
+//
+//go:noinline
+func followAliases(source *plan.Step) dataflow.Option {
+	return func(s *plan.Step) {
+		for _, old := range source.Aliases {
+			s.Aliases = append(s.Aliases, old+onceSuffix)
+		}
+	}
 }
 
 type deduper[T any] struct {

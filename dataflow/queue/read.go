@@ -42,17 +42,17 @@ func Read[T any](
 	g *dataflow.Graph, name string, from Queue, f format.Format[T], opts ...dataflow.ReadOption[Message[T]],
 ) dataflow.Stream[Message[T]] {
 	s := &typedSource[T]{source: newSource(g, name, from, f), format: f}
-	var spec *plan.SourceSpec
+	var step *plan.Step
 	opts = append(opts[:len(opts):len(opts)], func(r *dataflow.Reading[Message[T]]) error {
-		spec = r.Step.Source
+		step = r.Step
 		return nil
 	})
 	all := dataflow.Read(g, name, s, opts...)
 	if s.dedupeWithin == 0 {
 		return all
 	}
-	s.keepsLetters = spec.OnError == plan.Keep
-	return dropRepeats(all, name, s.dedupeWithin)
+	s.keepsLetters = step.Source.OnError == plan.Keep
+	return dropRepeats(all, step, s.dedupeWithin)
 }
 
 // Deduplicate drops a message if one with the same topic and ID has come within a time, and counts it as "duplicates".

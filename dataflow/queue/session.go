@@ -167,9 +167,9 @@ func (s *session) acknowledge(ctx context.Context, taken uint64) error {
 			s.end(err)
 			return err
 		}
-		s.decide(func(b *inbox) {
-			b.forget(len(receipts))
-			if b.hasRetired() {
+		s.feed.update(func() {
+			s.inbox.forget(len(receipts))
+			if s.inbox.hasRetired() {
 				s.end(errRetired)
 			}
 		})

@@ -176,9 +176,16 @@ type reservation struct {
 var _ interface {
 	operator.Forgetter
 	operator.Reserver
+	operator.ResourceReader
 } = reservation{}
 
-func (r reservation) Unwrap() any { return r.queue }
+// Unwrap hides the queue, whose method Reserved would look like a mistaken hook.
+func (r reservation) Unwrap() any { return nil }
+
+func (r reservation) Reads(resource string) bool {
+	reader, ok := r.queue.(operator.ResourceReader)
+	return ok && reader.Reads(resource)
+}
 
 func (r reservation) Reserved(s operator.Split) string { return r.queue.Reserved(string(s.Payload)) }
 

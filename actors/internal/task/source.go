@@ -333,8 +333,10 @@ func (s *source) emit(split *openSplit) error {
 	split.ready, split.Offset, split.hasEmitted = nil, f.offset, true
 	s.setContinues(split, f.continues)
 	s.recordEmitted(f)
-	split.time.hold(f.isHeld)
-	split.isIdle = split.isIdle && !f.isHeld
+	if f.isHeld != split.time.isHeld { // a hold is no silence
+		split.time.hold(f.isHeld)
+		split.recordActivity(s.env.Conditions.Up.Load())
+	}
 	if f.isUrgent {
 		s.checkpoints.reportUrgent()
 	}

@@ -1,0 +1,252 @@
+package queue_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/queue"
+)
+
+// A broker is a queue and a target in memory. Without a lease it takes messages back when their consumer closes, as
+// RabbitMQ does. With one it does so only when that expires, as SQS does.
+type broker struct {
+	lease       time.Duration
+	limit       int  // of unacknowledged messages, of which it does not tell
+	hidesOrder  bool // it does not tell of the leases of earlier consumers
+	hidesLength bool
+
+	mu            sync.Mutex
+	messages      []*stored // not acknowledged
+	published     []queue.Outgoing
+	refusal       error // of all calls
+	dropsAcks     bool
+	failAfter     int // Publish fails once it has stored so many messages, unless that is 0
+	subscriptions []queue.Subscription
+	released      []string
+	extensions    int
+	open          int // consumers and publishers
+}
+
+type stored struct {
+	queue.Delivery
+	holder  *consumer
+	expires time.Time
+}
+
+var errAway = errors.New("connection refused")
+
+// with calls f with the lock.
+func (b *broker) with(f func()) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	f()
+}
+
+func (b *broker) add(id string, body any) {
+	b.with(func() {
+		d := queue.Delivery{ID: id, Topic: "in", Time: time.Now(), Body: fmt.Append(nil, body)}
+		b.messages = append(b.messages, &stored{Delivery: d})
+	})
+}
+
+// addNumbers adds messages with the numbers in a range as their IDs and bodies.
+func (b *broker) addNumbers(from, to int) {
+	for i := from; i < to; i++ {
+		b.add(fmt.Sprint(i), i)
+	}
+}
+
+func (b *broker) unacknowledged() (n int) {
+	b.with(func() { n = len(b.messages) })
+	return n
+}
+
+func (b *broker) refuse(err error) { b.with(func() { b.refusal = err }) }
+
+func (b *broker) String() string { return "the test queue" }
+
+func (b *broker) Probe(context.Context, operator.Site) (err error) {
+	b.with(func() { err = b.refusal })
+	return err
+}
+
+func (b *broker) Reserved(name string) string { return "the session " + name }
+
+func (b *broker) Release(_ context.Context, name string) error {
+	b.with(func() { b.released = append(b.released, name) })
+	return nil
+}
+
+func (b *broker) Subscribe(_ context.Context, s queue.Subscription) (queue.Consumer, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.refusal != nil {
+		return nil, b.refusal
+	}
+	b.subscriptions, b.open = append(b.subscriptions, s), b.open+1
+	c := &consumer{broker: b, window: min(s.Window, cmp.Or(b.limit, s.Window)), terms: queue.Terms{Lease: b.lease}}
+	if !b.hidesOrder && slices.ContainsFunc(b.messages, b.isLeased) {
+		c.terms.Disorder = b.lease
+	}
+	return c, nil
+}
+
+func (b *broker) isLeased(m *stored) bool {
+	return m.holder != nil && (b.lease == 0 || time.Now().Before(m.expires))
+}
+
+type consumer struct {
+	*broker
+	window int
+	terms  queue.Terms
+}
+
+func (c *consumer) Terms() queue.Terms { return c.terms }
+
+func (c *consumer) Receive(ctx context.Context, limit int) ([]queue.Delivery, error) {
+	for {
+		if all, err := c.lend(limit); len(all) > 0 || err != nil {
+			return all, err
+		}
+		select {
+		case <-time.After(10 * time.Millisecond):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+func (c *consumer) lend(limit int) (all []queue.Delivery, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.refusal != nil {
+		return nil, c.refusal
+	}
+	held := 0
+	for _, m := range c.messages {
+		if m.holder == c && c.isLeased(m) {
+			held++
+		}
+	}
+	for _, m := range c.messages {
+		if len(all) < min(limit, c.window-held) && !c.isLeased(m) {
+			m.Receipt, m.holder, m.expires = m, c, time.Now().Add(c.lease)
+			all = append(all, m.Delivery)
+			m.Redelivered = true
+		}
+	}
+	return all, nil
+}
+
+func (c *consumer) Acknowledge(_ context.Context, receipts []any) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.refusal != nil || c.dropsAcks {
+		return c.refusal
+	}
+	isAcked := map[any]bool{}
+	for _, r := range receipts {
+		if r.(*stored).holder != c {
+			panic("a receipt of another consumer")
+		}
+		isAcked[r] = true
+	}
+	c.messages = slices.DeleteFunc(c.messages, func(m *stored) bool { return isAcked[m] })
+	return nil
+}
+
+func (c *consumer) Extend(_ context.Context, receipts []any) error {
+	c.with(func() {
+		c.extensions++
+		for _, r := range receipts {
+			r.(*stored).expires = time.Now().Add(c.lease)
+		}
+	})
+	return nil
+}
+
+func (c *consumer) Backlog(context.Context) (n int64, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.hidesLength {
+		return queue.UnknownBacklog, c.refusal
+	}
+	for _, m := range c.messages {
+		if !c.isLeased(m) {
+			n++
+		}
+	}
+	return n, c.refusal
+}
+
+func (c *consumer) Close() error {
+	c.with(func() {
+		c.open--
+		for _, m := range c.messages {
+			if m.holder == c && c.lease == 0 {
+				m.holder = nil
+			}
+		}
+	})
+	return nil
+}
+
+func (b *broker) Connect(context.Context, operator.Site) (queue.Publisher, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.refusal != nil {
+		return nil, b.refusal
+	}
+	b.open++
+	return publisher{b}, nil
+}
+
+type publisher struct{ *broker }
+
+// maxBody is the most bytes of a message that a broker takes from a publisher.
+const maxBody = 100
+
+func (p publisher) Publish(_ context.Context, messages []queue.Outgoing) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i, m := range messages {
+		if p.failAfter > 0 && len(p.published) == p.failAfter {
+			p.failAfter, p.refusal = 0, errAway
+		}
+		switch {
+		case p.refusal != nil:
+			return p.refusal
+		case len(m.Body) > maxBody:
+			messages[i].Refusal = errors.New("the message is too large")
+		default:
+			m.Body, m.Header = slices.Clone(m.Body), maps.Clone(m.Header)
+			p.published = append(p.published, m)
+		}
+	}
+	return nil
+}
+
+func (p publisher) Close() error {
+	p.with(func() { p.open-- })
+	return nil
+}
+
+// sent returns the messages that publishers have stored.
+func (b *broker) sent() (all []queue.Outgoing) {
+	b.with(func() { all = slices.Clone(b.published) })
+	return all
+}
+
+// A deduplicatingBroker says that it drops repeats within a minute.
+type deduplicatingBroker struct{ *broker }
+
+func (deduplicatingBroker) DuplicateWindow(context.Context) (time.Duration, error) {
+	return time.Minute, nil
+}
