@@ -116,13 +116,13 @@ type Target interface {
 type Publisher interface {
 	// Publish sends messages in order, and returns when the broker has confirmed them all. It sets the Refusal of each
 	// message that the broker will never take, and sends the others. After an error the sink closes the publisher, and
-	// passes the same messages to a new one.
+	// passes the messages to a new one, from the first that is neither confirmed nor refused.
 	Publish(ctx context.Context, messages []Outgoing) error
 	// Close disconnects. It must not wait long for a broker that does not answer.
 	Close() error
 }
 
-// An Outgoing is a message for a [Publisher], which must change only its Refusal.
+// An Outgoing is a message for a [Publisher], which may change only the last two fields.
 type Outgoing struct {
 	// ID is the same whenever the message is sent, and no other message has it.
 	ID string
@@ -135,6 +135,9 @@ type Outgoing struct {
 	// Refusal says why the broker does not take the message, such as its size. The record then goes to the policy of
 	// dataflow.OnRefused.
 	Refusal error
+	// IsConfirmed says that the broker has the message. Set it before returning an error, so that a broker which stays
+	// full does not get the first messages again at each try.
+	IsConfirmed bool
 }
 
 // A Deduplicator is a [Target] whose broker drops a message with an ID that it has seen lately. An exactly-once flow

@@ -21,6 +21,7 @@ type broker struct {
 	limit       int  // of unacknowledged messages, of which it does not tell
 	hidesOrder  bool // it does not tell of the leases of earlier consumers
 	hidesLength bool
+	confirms    bool // Publish tells which messages it has stored before an error
 
 	mu            sync.Mutex
 	messages      []*stored // not acknowledged
@@ -227,7 +228,7 @@ func (p publisher) Publish(_ context.Context, messages []queue.Outgoing) error {
 			messages[i].Refusal = errors.New("the message is too large")
 		default:
 			m.Body, m.Header = slices.Clone(m.Body), maps.Clone(m.Header)
-			p.published = append(p.published, m)
+			p.published, messages[i].IsConfirmed = append(p.published, m), p.confirms
 		}
 	}
 	return nil

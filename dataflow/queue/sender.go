@@ -62,7 +62,10 @@ func (s *sender) publish(ctx context.Context, messages []Outgoing, isRestored bo
 	if isRestored {
 		firstTry = messages[0].Time
 	}
-	isRepeat := isRestored
+	repeats := 0
+	if isRestored {
+		repeats = len(messages)
+	}
 	err := s.outage.RetryFor(ctx, func() error {
 		if err := s.connect(ctx); err != nil {
 			return err
@@ -71,17 +74,24 @@ func (s *sender) publish(ctx context.Context, messages []Outgoing, isRestored bo
 			firstTry = time.Now()
 		}
 		err := s.try(ctx, messages)
-		if err != nil {
-			isRepeat = true
-			s.disconnect()
+		if err == nil {
+			return nil
+		}
+		s.disconnect()
+		for len(messages) > 0 && (messages[0].IsConfirmed || messages[0].Refusal != nil) {
+			messages = messages[1:]
+		}
+		repeats = max(repeats, len(messages))
+		if len(messages) == 0 {
+			return nil
 		}
 		return err
 	}, func(err error) remote.Cause { return causeOf(s.target, err) })
 	if err != nil {
 		return fmt.Errorf("publish to %v: %w", s.target, err)
 	}
-	if isRepeat {
-		s.reportRepeat(len(messages), time.Since(firstTry))
+	if repeats > 0 {
+		s.reportRepeat(repeats, time.Since(firstTry))
 	}
 	return nil
 }
@@ -120,7 +130,7 @@ func (s *sender) try(ctx context.Context, messages []Outgoing) error {
 		}
 	}()
 	for i := range messages {
-		messages[i].Refusal = nil
+		messages[i].Refusal, messages[i].IsConfirmed = nil, false
 	}
 	return s.publisher.Publish(ctx, messages)
 }

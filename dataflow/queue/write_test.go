@@ -90,6 +90,21 @@ func TestSinkOutage(t *testing.T) {
 	}
 }
 
+func TestConfirmedMessagesAreNotRepeated(t *testing.T) {
+	onBench(t, &broker{failAfter: 50, confirms: true}, func(b *bench) {
+		b.start(publishing(b.in, 100))
+		time.Sleep(20 * time.Second)
+		wantPublished(b.t, b.in.sent(), 50)
+		b.in.refuse(nil)
+		if err := b.wait(); err != nil {
+			b.t.Fatal(err)
+		}
+		if repeats := wantPublished(b.t, b.in.sent(), 100); repeats > 0 {
+			b.t.Errorf("%d messages were repeated", repeats)
+		}
+	})
+}
+
 func TestRefusedMessages(t *testing.T) {
 	onBench(t, &broker{}, func(b *bench) {
 		flow := func(opts ...queue.WriteOption) *dataflow.Flow {
