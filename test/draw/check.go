@@ -195,6 +195,9 @@ func (r *run) checkState() error {
 		}
 	}
 	for name, n := range entries {
+		if strings.HasSuffix(name[0], "-once") { // the IDs of a queue leave by the clock
+			continue
+		}
 		if m := r.models[stepOf(name[0])]; m != nil && r.watermark(m) > closed && n > int64(m.keeps) {
 			return fmt.Errorf("step %s has %d entries in its state %q, want at most %d", name[0], n, name[1], m.keeps)
 		}

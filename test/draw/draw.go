@@ -71,6 +71,7 @@ func Draw(seed uint64, sinks []Sink) *Script {
 	d.drawSettings()
 	d.drawOutputs(pick(d.r, sinks))
 	d.drawEvents()
+	d.drawQueues()
 	return d.Script
 }
 

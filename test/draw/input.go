@@ -191,7 +191,8 @@ func promisedWatermark(inputs []*input, now time.Duration) int64 {
 				}
 			}
 			if in.Has("Advance") { // the reader and the lister each look once a second, and a checkpoint follows
-				latest = max(latest, epoch+int64(now-maxDelay-2*time.Second-3*interval))
+				delay := 2*time.Second + time.Duration(bit(in.Has("Queue")))*time.Second // its end takes two looks
+				latest = max(latest, epoch+int64(now-maxDelay-delay-3*interval))
 			}
 			highest = max(highest, latest-in.disorder())
 			if !in.mayBeIdle() || in.Has("Advance") && !in.Has("files") {

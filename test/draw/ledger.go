@@ -38,6 +38,24 @@ func (l *ledger) open(r *reader) error {
 	return nil
 }
 
+// resume admits the reader of a queue whose flow has some records. The new ledger of a fork catches up to a window
+// behind them.
+func (l *ledger) resume(records, window int) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if n := l.offsets[0]; records < n {
+		return operator.Permanent(fmt.Errorf("the flow has %d records of the queue, but has acknowledged %d", records, n))
+	}
+	l.offsets[0] = max(l.offsets[0], records-window)
+	return nil
+}
+
+func (l *ledger) acknowledged(split int) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.offsets[split]
+}
+
 func (l *ledger) close(r *reader) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -74,7 +92,8 @@ func (in *input) checkAcknowledged(hasFailed bool) (records int, err error) {
 	defer l.mu.Unlock()
 	for i, s := range in.splits {
 		r, got, want := l.readers[i], l.offsets[i], len(s.records)
-		isOwed := in.Has("Committed") || in.Has("Acknowledge") && (!hasFailed || r != nil && r.first < want)
+		isOwed := in.Has("Committed") || in.Has("Queue") ||
+			in.Has("Acknowledge") && (!hasFailed || r != nil && r.first < want)
 		if isOwed && got != want {
 			return 0, fmt.Errorf("split %d of %s is acknowledged up to offset %d, want %d", i, in.Name, got, want)
 		}
@@ -85,8 +104,8 @@ func (in *input) checkAcknowledged(hasFailed bool) (records int, err error) {
 
 // position returns the number of a split, and how many of its records lie before an offset.
 func (in *input) position(id string, offset []byte, isDone bool) (split, records int) {
-	split, _ = strconv.Atoi(id) // the source has made both
-	records, _ = strconv.Atoi(string(offset))
+	split, _ = strconv.Atoi(id) // the only split of a queue has no number
+	records, _ = cutOffset(offset)
 	if isDone {
 		records = len(in.splits[split].records)
 	}

@@ -164,7 +164,7 @@ func (s *Script) words() map[string]bool {
 func Vocabulary(sinks []Sink) []string {
 	flatten := func(choices [][]string) Words { return strings.Fields(strings.Join(slices.Concat(choices...), " ")) }
 	all := map[string]bool{"Serve": true, "evicted": true}
-	addWords(all, "Read", flatten(sourceOptions))
+	addWords(all, "Read", flatten(slices.Concat(sourceOptions, queueOptions)))
 	addWords(all, "Idle", without(flatten(slices.Concat(idleOptions, settingOptions)), "files", "lag"))
 	for verb := range idleWeights {
 		all["Idle before "+verb] = true

@@ -147,32 +147,16 @@ func (s source) awayUntil() time.Duration {
 func (s source) read(at *site, nodes map[string]node) {
 	var late dataflow.Stream[Event]
 	var letters dataflow.Stream[dataflow.DeadLetter]
-	name, other := at.names()
-	var opts []dataflow.ReadOption[Event]
-	if !s.Has("Retime") {
-		opts = append(opts, dataflow.EventTime(timeOf, s.Seconds("disorder")))
+	name, _ := at.names()
+	var all dataflow.Stream[Event]
+	switch opts := readOptions(s.Line, at, timeOf, &late, &letters); {
+	case s.Has("Queue"):
+		all = s.readQueue(at, &letters)
+	case s.Has("Committed"):
+		all = dataflow.Read(at.g, name, committingSource{s}, opts...)
+	default:
+		all = dataflow.Read(at.g, name, s, opts...)
 	}
-	for word, option := range map[string]dataflow.ReadOption[Event]{
-		"Idle":            dataflow.Idle[Event](idleTime),
-		"Advance":         dataflow.Advance[Event](maxDelay),
-		"MaxBehind":       dataflow.MaxBehind(s.Seconds("disorder"), &late),
-		"MaxAhead":        dataflow.MaxAhead[Event](2 * farAhead),
-		"Drop":            dataflow.OnError[Event](dataflow.Drop),
-		"To":              dataflow.OnError[Event](dataflow.To(&letters)),
-		"MaxDrift":        dataflow.MaxDrift[Event](s.Seconds("MaxDrift")),
-		"ReadParallelism": dataflow.ReadParallelism[Event](s.Int("ReadParallelism")),
-		"ReadAlias":       dataflow.ReadAlias[Event](other),
-	} {
-		if s.Has(word) {
-			opts = append(opts, option)
-		}
-	}
-
-	var from dataflow.Source[Event] = s
-	if s.Has("Committed") {
-		from = committingSource{s}
-	}
-	all := dataflow.Read(at.g, name, from, opts...)
 	if s.Has("Retime") {
 		all = dataflow.Retime(all, at.part("times"), timeOf, s.Seconds("disorder"))
 	}
@@ -185,4 +169,30 @@ func (s source) read(at *site, nodes map[string]node) {
 		})
 	}
 	nodes[s.aside()] = node{stream: late}
+}
+
+// readOptions returns the options of a source whose records have the type T.
+func readOptions[T any](
+	l Line, at *site, timeOf func(T) time.Time, late *dataflow.Stream[T], letters *dataflow.Stream[dataflow.DeadLetter],
+) (opts []dataflow.ReadOption[T]) {
+	_, other := at.names()
+	if !l.Has("Retime") {
+		opts = append(opts, dataflow.EventTime(timeOf, l.Seconds("disorder")))
+	}
+	for word, option := range map[string]dataflow.ReadOption[T]{
+		"Idle":            dataflow.Idle[T](idleTime),
+		"Advance":         dataflow.Advance[T](maxDelay),
+		"MaxBehind":       dataflow.MaxBehind(l.Seconds("disorder"), late),
+		"MaxAhead":        dataflow.MaxAhead[T](2 * farAhead),
+		"Drop":            dataflow.OnError[T](dataflow.Drop),
+		"To":              dataflow.OnError[T](dataflow.To(letters)),
+		"MaxDrift":        dataflow.MaxDrift[T](l.Seconds("MaxDrift")),
+		"ReadParallelism": dataflow.ReadParallelism[T](l.Int("ReadParallelism")),
+		"ReadAlias":       dataflow.ReadAlias[T](other),
+	} {
+		if l.Has(word) {
+			opts = append(opts, option)
+		}
+	}
+	return opts
 }
