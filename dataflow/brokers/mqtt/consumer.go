@@ -1,0 +1,221 @@
+package mqtt
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/eclipse/paho.golang/packets"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/trouble"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/queue"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
+)
+
+type consumer struct {
+	*connection
+	topics      Topics
+	identifiers []int // of the filters
+	site        operator.Site
+	troubles    trouble.Set
+
+	stopWatching context.CancelFunc
+	watcher      sync.WaitGroup
+
+	// MQTT demands acknowledgements in the order of arrival, also for messages that the flow does not get.
+	owing sync.Mutex
+	owed  []debt
+}
+
+// A debt is a message that has not been acknowledged.
+type debt struct {
+	packetID  uint16
+	isLeftOut bool
+}
+
+func newConsumer(conn *connection, t Topics, site operator.Site) *consumer {
+	ctx, cancel := context.WithCancel(context.Background())
+	c := &consumer{connection: conn, topics: t, site: site, stopWatching: cancel}
+	for _, filter := range t.filters {
+		c.identifiers = append(c.identifiers, identifierOf(filter))
+	}
+	c.watcher.Go(func() { c.watchDrops(ctx) })
+	return c
+}
+
+func (c *consumer) Terms() queue.Terms                  { return queue.Terms{} }
+func (c *consumer) Extend(context.Context, []any) error { return nil }
+
+func (c *consumer) Receive(ctx context.Context, limit int) ([]queue.Delivery, error) {
+	p, err := c.next(ctx)
+	if err != nil {
+		return nil, err
+	}
+	n := min(limit, 1+len(c.arrived))
+	deliveries, debts := make([]queue.Delivery, 0, n), make([]debt, 0, n)
+	var unsafe, leftOut int64
+	for i := range n {
+		if i > 0 {
+			p = <-c.arrived
+		}
+		m, ok := p.(*packets.Publish)
+		if !ok {
+			if err := c.topics.checkAnswer(p); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		isWanted := c.wants(m)
+		if isWanted {
+			deliveries = append(deliveries, deliveryOf(m))
+		} else {
+			leftOut++
+		}
+		if m.QoS > 0 {
+			debts = append(debts, debt{m.PacketID, !isWanted})
+		} else if isWanted {
+			unsafe++
+		}
+	}
+	c.report(unsafe, leftOut)
+	return deliveries, c.settle(ctx, debts, 0)
+}
+
+// wants reports whether a message matches a filter. The session may also have filters of earlier runs.
+func (c *consumer) wants(m *packets.Publish) bool {
+	id := m.Properties.SubscriptionIdentifier
+	if id != nil && slices.Contains(c.identifiers, *id) {
+		return true
+	}
+	matches := slices.ContainsFunc(c.topics.filters, func(f string) bool { return overlap(unshared(f), m.Topic) })
+	if matches && id != nil && len(c.topics.former) == 0 {
+		c.troubles.Renew(c.site, "overlap",
+			fmt.Sprintf("a filter of an earlier run overlaps %v, so messages may come twice", c.topics), unsubscribe())
+	}
+	return matches
+}
+
+func unsubscribe() string {
+	return "remove the earlier filter from the session " + remedy.Say("with Topics.Unsubscribe")
+}
+
+func (c *consumer) report(unsafe, leftOut int64) {
+	if unsafe > 0 {
+		c.site.Count("qos0", unsafe)
+		c.troubles.Renew(c.site, "qos0",
+			fmt.Sprintf("%v have messages with QoS 0, which are lost when the flow stops or fails", c.topics),
+			"publish them with QoS 1")
+	}
+	if leftOut > 0 {
+		c.site.LeaveOut("other_topics", leftOut, "messages match only a filter of an earlier run; "+unsubscribe())
+	}
+}
+
+// deliveryOf returns a delivery whose receipt says whether it needs an acknowledgement.
+func deliveryOf(m *packets.Publish) queue.Delivery {
+	d := queue.Delivery{Topic: m.Topic, Redelivered: m.Duplicate, Body: m.Payload, Receipt: m.QoS > 0}
+	set := func(name, value string) {
+		if d.Header == nil {
+			d.Header = map[string]string{}
+		}
+		d.Header[name] = value
+	}
+	for _, u := range m.Properties.User {
+		switch u.Key {
+		case idProperty:
+			d.ID = u.Value
+		case timeProperty:
+			if d.Time.UnmarshalText([]byte(u.Value)) != nil {
+				set(u.Key, u.Value)
+			}
+		default:
+			set(u.Key, u.Value)
+		}
+	}
+	for _, u := range [...]packets.User{
+		{Key: "content-type", Value: m.Properties.ContentType},
+		{Key: "response-topic", Value: m.Properties.ResponseTopic},
+		{Key: "correlation-data", Value: string(m.Properties.CorrelationData)},
+	} {
+		if u.Value != "" {
+			set(u.Key, u.Value)
+		}
+	}
+	if m.Retain {
+		set("retained", "true")
+	}
+	return d
+}
+
+// settle adds debts. It then acknowledges the oldest n messages that the flow has got, and those left out among them.
+func (c *consumer) settle(ctx context.Context, debts []debt, n int) error {
+	c.owing.Lock()
+	defer c.owing.Unlock()
+	c.owed = append(c.owed, debts...)
+	var acks []packets.Packet
+	for ; len(c.owed) > 0 && (n > 0 || c.owed[0].isLeftOut); c.owed = c.owed[1:] {
+		if !c.owed[0].isLeftOut {
+			n--
+		}
+		acks = append(acks, &packets.Puback{PacketID: c.owed[0].packetID})
+	}
+	if len(acks) == 0 {
+		return nil
+	}
+	_, err := c.send(ctx, acks...)
+	return err
+}
+
+func (c *consumer) Acknowledge(ctx context.Context, receipts []any) error {
+	n := 0
+	for _, isOwed := range receipts {
+		if isOwed.(bool) {
+			n++
+		}
+	}
+	if err := c.settle(ctx, nil, n); err != nil {
+		return err
+	}
+	return c.roundTrip(ctx)
+}
+
+func (c *consumer) Backlog(ctx context.Context) (int64, error) {
+	return queue.UnknownBacklog, c.roundTrip(ctx)
+}
+
+// watchDrops warns when Mosquitto's count of dropped messages is not 0. It has its own connection, since a full session
+// would drop the count too, and other brokers may disconnect a client that asks for it.
+func (c *consumer) watchDrops(ctx context.Context) {
+	dialing, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	conn, err := c.topics.server.visit(dialing)
+	if err != nil {
+		return
+	}
+	defer conn.socket.Close()
+	defer close(conn.leaving)
+	request := subscription(0, "$SYS/broker/publish/messages/dropped", retainedIfNew)
+	request.Subscriptions[0].QoS = 0
+	for _, err = conn.send(ctx, request); err == nil; {
+		var p packets.Packet
+		p, err = conn.next(ctx)
+		if m, ok := p.(*packets.Publish); ok {
+			if n, _ := strconv.ParseUint(string(m.Payload), 10, 64); n > 0 {
+				c.troubles.Renew(c.site, "drops",
+					fmt.Sprintf("the broker at %v has dropped messages for this or another client", c.topics.server.link()),
+					"set max_queued_messages 0 in its configuration, and restart it")
+			}
+		}
+	}
+}
+
+func (c *consumer) Close() error {
+	c.stopWatching()
+	c.watcher.Wait()
+	c.troubles.EndAll()
+	return c.connection.Close()
+}

@@ -1,0 +1,123 @@
+// Package mqtt lets package queue read and publish the messages of an MQTT 5 broker, with QoS 1.
+//
+//	readings := queue.ReadJSON[Reading](g, "readings", p.MQTT.Topics("sensors/+/temperature"))
+//	queue.WriteJSON(alerts, "alerts", p.MQTT.Topic("alerts"))
+//
+// The ID and the time of a message are its user properties message-id and message-time, the latter in RFC 3339.
+//
+// By default Mosquitto drops messages while a flow is stopped or slow; see docs/connectors/mqtt.md.
+package mqtt
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/eclipse/paho.golang/packets"
+
+	"github.com/flyball-stream/flyball/dataflow/brokers/internal/link"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/secret"
+)
+
+// A Server says how to reach a broker. As a field of a flow's parameters it becomes flags.
+type Server struct {
+	URL      string     `help:"mqtt://HOST:PORT, or mqtts:// for TLS" default:"mqtt://localhost"`
+	User     string     `help:"user"`
+	Password secret.Ref `help:"password, as env:NAME or @FILE"`
+
+	// CA, Cert and Key are PEM files, and each of them implies TLS.
+	CA   string `help:"file with the authorities that sign the broker's certificate; the system's by default"`
+	Cert string `help:"file with the client's certificate"`
+	Key  string `help:"file with the key of the client's certificate"`
+
+	// ClientID names the session of a source, so only one source may use it. Other connections add a random suffix.
+	ClientID string `help:"client ID of the source; by default one that belongs to the flow's state"`
+	// SessionExpiry is how long the broker keeps messages for a source that is away. Zero means a week.
+	SessionExpiry time.Duration `help:"how long the broker keeps messages while the flow is stopped" default:"168h"`
+}
+
+// The user properties with the ID and the time of a message.
+const idProperty, timeProperty = "message-id", "message-time"
+
+func (s Server) link() link.Server {
+	return link.Server{
+		Scheme: link.Scheme{Name: "mqtt", Port: "1883", TLSPort: "8883"},
+		URL:    s.URL, User: s.User, Password: s.Password, CA: s.CA, Cert: s.Cert, Key: s.Key,
+	}
+}
+
+// visit connects without a lasting session, under an ID that displaces no other client.
+func (s Server) visit(ctx context.Context) (*connection, error) {
+	id := cmp.Or(s.ClientID, "flyball") + "-" + rand.Text()[:15]
+	return s.connect(ctx, &packets.Connect{ClientID: id, CleanStart: true, Properties: &packets.Properties{}})
+}
+
+// connect completes a request with the login, and sends it.
+func (s Server) connect(ctx context.Context, request *packets.Connect) (*connection, error) {
+	socket, err := s.link().Dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	request.ProtocolName, request.ProtocolVersion, request.KeepAlive = "MQTT", 5, keepAlive
+	request.Username, request.UsernameFlag = socket.User, socket.User != ""
+	request.Password, request.PasswordFlag = []byte(socket.Password), socket.Password != ""
+	c := newConnection(socket)
+	if err := socket.Do(ctx, func() error { return c.greet(request) }); err != nil {
+		socket.Close()
+		return nil, err
+	}
+	go c.read()
+	go c.keepAlive()
+	return c, nil
+}
+
+func (c *connection) greet(request *packets.Connect) error {
+	_, err := request.WriteTo(c.out)
+	err = cmp.Or(err, c.out.Flush())
+	head, readErr := c.in.Peek(4) // also after an error, since it may find the alert of TLS
+	if err = cmp.Or(readErr, err); err != nil {
+		return fmt.Errorf("begin MQTT 5, which the port may not have, or only with TLS: %w", err)
+	}
+	if head[0] != packets.CONNACK<<4 {
+		return errors.New("the answer is not in MQTT; correct the port, or use mqtts:// for TLS")
+	}
+	if head[1] == 2 && head[3] < 0x80 { // an answer in version 3 has no properties
+		return errOldBroker()
+	}
+	answer, err := packets.ReadPacket(c.in)
+	if err != nil {
+		return err
+	}
+	c.granted = answer.Content.(*packets.Connack)
+	return checkGrant(c.granted)
+}
+
+func checkGrant(a *packets.Connack) error {
+	switch a.ReasonCode {
+	case packets.ConnackSuccess:
+	case packets.ConnackUnsupportedProtocolVersion:
+		return errOldBroker()
+	case packets.ConnackBadUsernameOrPassword, packets.ConnackNotAuthorized, packets.ConnackInvalidClientID:
+		return operator.Denied(fmt.Errorf("%s; check the user, the password and the client ID", reason(a.Reason())))
+	default:
+		return fmt.Errorf("the broker refuses the connection: %s", reason(a.Reason()))
+	}
+	if most := a.Properties.MaximumQOS; most != nil && *most == 0 {
+		return errNoQoS()
+	}
+	return nil
+}
+
+func errOldBroker() error {
+	return operator.Permanent(errors.New("the broker lacks MQTT 5, and older versions cannot set a window; " +
+		"upgrade it, or bridge its topics to a newer one"))
+}
+
+func errNoQoS() error {
+	return operator.Permanent(errors.New("the broker grants only QoS 0, which loses messages; " +
+		"allow QoS 1, in Mosquitto with max_qos"))
+}
