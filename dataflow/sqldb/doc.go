@@ -1,0 +1,19 @@
+// Package sqldb writes streams and tables to MySQL, MariaDB and SQLite, exactly once. [Write] appends rows, and
+// [WriteTable] keeps a table of the database equal to one of the flow.
+//
+// The package uses [database/sql], and your program imports the driver. It is tested with
+// github.com/go-sql-driver/mysql and modernc.org/sqlite.
+//
+// # Rows
+//
+// Each exported field of a struct stands for the column whose name differs from its own only in case and underscores.
+// The tag db:"NAME" names another column, and db:"-" leaves the field out. The fields of an embedded struct count as
+// those of the outer one. Columns without a field get their defaults in a new row, and keep their values in an old one.
+//
+// A nil pointer, slice or map is NULL. A [database/sql/driver.Valuer] is written as its value, and an
+// [encoding.TextMarshaler] as its text, unless it is an integer for a column of integers. Other structs, slices and
+// maps become JSON. A time is written in UTC, or for a column of dates as the day in its own zone.
+//
+// The database may round numbers and times to the precision of their column, but never those of a key: a key that its
+// column cannot hold exactly is refused.
+package sqldb

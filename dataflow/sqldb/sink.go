@@ -1,0 +1,197 @@
+package sqldb
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/outbox"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
+	"github.com/flyball-stream/flyball/dataflow/remote"
+)
+
+// A sink is the destination of an outbox, and the store of its spilled pieces.
+type sink struct {
+	target   Target
+	key, row []field // key is nil if it appends
+
+	// Start sets these fields.
+	attempt        context.Context
+	site           operator.Site
+	outage         *remote.Outage
+	encoder        *encoder
+	commits, aside *conn
+
+	// Claim sets these fields, and commits use them.
+	isOpening bool   // a fill begins in this attempt, and the ledger does not know that yet
+	claimed   uint64 // the checkpoint in the ledger; if that moves on by itself, a later attempt runs
+}
+
+var _ interface {
+	operator.Checker
+	operator.Claimer
+	operator.CommitCoster
+	operator.GroupMember
+	operator.ResourceWriter
+	operator.Starter
+	outbox.Headed
+	outbox.Store
+} = (*sink)(nil)
+
+func (s *sink) replaces() bool { return s.target.Others == DeleteOthers }
+
+// Resource keeps two sinks from deleting each other's rows.
+func (s *sink) Resource() string {
+	if !s.replaces() {
+		return ""
+	}
+	return "table " + s.target.Table + " of " + s.target.Database.DSN
+}
+
+func (s *sink) CommitCost() operator.CommitCost { return operator.Cheap }
+
+func (s *sink) CommitGroup() string {
+	return "sqldb " + s.target.Database.Driver + " " + s.target.Database.DSN
+}
+
+func (s *sink) Header() []byte { return []byte(s.encoder.layout.String()) }
+
+func (s *sink) Start(ctx context.Context, site operator.Site) error {
+	login := new(remote.Login)
+	commits, c := newConn(s.target.Database, login), newConn(s.target.Database, login)
+	context.AfterFunc(ctx, commits.release)
+	s.attempt, s.site, s.outage, s.commits, s.aside = ctx, site, remote.NewOutageFor(site.WaitFor), commits, c
+	defer c.release()
+	err := c.do(ctx, s.outage, func() (err error) {
+		s.encoder, _, err = s.inspect(ctx, c)
+		return err
+	})
+	if err == nil && c.warning != "" {
+		site.Log.Warn(c.warning)
+	}
+	return err
+}
+
+// inspect matches the sink's fields with its table. Creation is the statement for a table that it has to create.
+func (s *sink) inspect(ctx context.Context, c *conn) (e *encoder, creation string, err error) {
+	server := c.server // the next connection may find another
+	t, err := c.describe(ctx, c, s.target.Table)
+	if err != nil {
+		return nil, "", err
+	}
+	if t.columns == nil {
+		if creation, t = s.definition(&server); !s.target.Create {
+			return nil, "", operator.Permanent(fmt.Errorf("the database %s has no table %s that the user may see; "+
+				"set %s, or run: %s", s.target.Database.DSN, s.target.Table, remedy.Say("Target.Create"), creation))
+		}
+	}
+	if e, err = s.match(&server, t); err != nil {
+		return nil, "", operator.Permanent(fmt.Errorf("table %s: %w", s.target.Table, err))
+	}
+	return e, creation, nil
+}
+
+// Check implements [operator.Checker]. It has a connection of its own, and waits for nothing.
+func (s *sink) Check(ctx context.Context, t operator.Trial) error {
+	c := newConn(s.target.Database, nil)
+	defer c.release()
+	return c.mark(c.try(ctx, func() error {
+		encoder, creation, err := s.inspect(ctx, c)
+		if err != nil {
+			return err
+		}
+		if c.warning != "" && t.Warn != nil {
+			t.Warn(c.warning)
+		}
+		e := entry{id: entryID(t.State, t.Step)}
+		found, err := c.describe(ctx, c, ledger)
+		if err == nil && found.columns != nil {
+			e, err = readEntry(ctx, c, e.id, "")
+		}
+		if err != nil {
+			return err
+		}
+		if creation != "" && s.key != nil {
+			e = entry{id: e.id}
+		}
+		return s.judge(t, e, encoder.layout, found.columns != nil)
+	}))
+}
+
+// judge compares a checkpoint with the sink's entry.
+func (s *sink) judge(t operator.Trial, e entry, today layout, hasLedger bool) error {
+	hasMovedOn := e.checkpoint > t.Restored && !t.IsOwner && !t.GoesBack // with another process
+	switch isRefilled := t.IsRefilled || e.checkpoint > 0 && !hasMovedOn; {
+	case s.key != nil && t.IsFilled && isRefilled && s.target.Others == 0:
+		return operator.Permanent(fmt.Errorf("table %s must get all rows again, and may have others that the flow's "+
+			"table lacks; set %s", s.target.Table, remedy.Say("the field Others of the target to sqldb.DeleteOthers "+
+			"if only this sink writes to it, or to sqldb.KeepOthers")))
+	case s.key != nil && t.IsFilled, hasMovedOn:
+		return nil
+	case s.key == nil && !hasLedger: // the remedy needs one; the commit finds the same
+		return nil
+	}
+	if len(t.Tokens) > 0 {
+		piece, _ := outbox.Peek(t.Tokens[0]) // without a header, the layout is refused
+		written, err := parseLayout(piece.Header)
+		switch {
+		case err != nil:
+			return err
+		case s.key != nil && !written.covers(today):
+			return operator.Differs("table " + today.Table + " is new to the sink, or gets another key or more columns")
+		case entryID(piece.State, piece.Step) != e.id: // the commit checks that entry
+			t.Previous = 0
+		}
+	}
+	return s.admit(e, turn{t.Restored, t.Previous, t.Fill, today, t.Restored <= 1})
+}
+
+// Claim creates the missing tables, and refuses a second state of the job and a restart from an older checkpoint.
+func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
+	c, id := s.aside, entryID(s.site.State, s.site.Step)
+	defer c.release()
+	var e entry
+	err := c.do(ctx, s.outage, func() (err error) {
+		if err = createOwnTables(ctx, c); err == nil {
+			e, err = readEntry(ctx, c, id, "")
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := s.occupy(ctx, !e.exists && r.Restored == 0); err != nil {
+		return err
+	}
+	err = c.do(ctx, s.outage, func() error {
+		if err := s.createTarget(ctx, c); err != nil {
+			return err
+		}
+		return c.transact(ctx, func() (err error) { // it waits for the commit of an earlier attempt
+			e, err = lockEntry(ctx, c, id, s.target.Table)
+			return err
+		})
+	})
+	s.isOpening, s.claimed = s.key != nil && s.site.Fill.IsFirst, e.checkpoint
+	if err != nil || s.isOpening || e.checkpoint <= r.Restored {
+		return err
+	}
+	return s.admit(e, turn{checkpoint: r.Restored})
+}
+
+// createTarget creates the table if it is missing. The ledger first forgets what an earlier one has got.
+func (s *sink) createTarget(ctx context.Context, c *conn) error {
+	if !s.target.Create {
+		return nil
+	}
+	_, creation, err := s.inspect(ctx, c)
+	if err != nil || creation == "" {
+		return err
+	}
+	err = c.exec(ctx, "UPDATE "+ledger+" SET checkpoint = 0, fill = 0, layout = NULL WHERE id = ? AND target = ?",
+		entryID(s.site.State, s.site.Step), s.target.Table)
+	if err != nil {
+		return err
+	}
+	return c.exec(ctx, creation)
+}

@@ -1,0 +1,136 @@
+package sqldb
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow/remedy"
+)
+
+// A table is what the catalog says of a target.
+type table struct {
+	columns  []column   // none if it is missing
+	primary  []string   // the columns of the primary key
+	unique   [][]string // those of each unique index, and of the primary key
+	referrer string     // a table with a foreign key to this one
+}
+
+// A column is a column of a table.
+type column struct {
+	name, typeName string
+	kind           kind
+	size           int  // see the kinds; 0 for no limit
+	isNeeded       bool // a new row must set it
+	hasDefault     bool
+}
+
+// A kind is a class of column types that treat values alike.
+type kind int
+
+const (
+	other    kind = iota
+	integer       // of any size
+	unsigned      // only for new columns
+	decimal
+	float
+	text       // of size characters
+	paddedText // it drops trailing spaces
+	label      // of an ENUM
+	uuid       // of MariaDB
+	document   // JSON
+	blob
+	paddedBlob // of exactly size bytes
+	instant    // with size digits of a second
+	date
+	clock       // a time of the day
+	numeric     // SQLite stores a text as a number if it looks like one
+	unconverted // SQLite stores any value as it is
+)
+
+// match returns the encoder for the sink's records in a table. Its errors have the statements that mend the table.
+func (s *sink) match(d *server, t table) (*encoder, error) {
+	e := &encoder{server: d, layout: layout{Table: s.target.Table, Keys: len(s.key)}}
+	var errs []error
+	for i, f := range slices.Concat(s.key, s.row) {
+		c, err := e.columnOf(f, t, i < len(s.key))
+		if err == nil {
+			err = e.add(f, c, i < len(s.key))
+		}
+		errs = append(errs, err)
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+
+	name, key := d.quote(s.target.Table), e.layout.names()[:len(s.key)]
+	for _, c := range t.columns {
+		if c.isNeeded && !slices.Contains(e.layout.names(), c.name) {
+			return nil, fmt.Errorf("column %s needs a value; give it a default, or add it to the rows", c.name)
+		}
+	}
+	isOfKey := func(index []string) bool { return len(index) == len(key) && containsAll(index, key) }
+	if s.key != nil && !slices.ContainsFunc(t.unique, isOfKey) {
+		return nil, fmt.Errorf("it has no unique index on the key; run: CREATE UNIQUE INDEX %s ON %s (%s)",
+			d.quote(s.target.Table+"_key"), name, d.list(key))
+	}
+	if s.replaces() && t.referrer != "" {
+		return nil, fmt.Errorf("a fill would empty it, but a foreign key of %s refers to it; drop that, or use %s",
+			t.referrer, remedy.Say("sqldb.KeepOthers"))
+	}
+	return e, nil
+}
+
+func containsAll(all, some []string) bool {
+	return !slices.ContainsFunc(some, func(name string) bool { return !slices.Contains(all, name) })
+}
+
+// columnOf returns the column of a field.
+func (e *encoder) columnOf(f field, t table, isKey bool) (column, error) {
+	suits := f.matches
+	switch {
+	case f.name == "" && isKey:
+		suits = func(c column) bool { return slices.Contains(t.primary, c.name) }
+	case f.name == "":
+		suits = func(c column) bool { return !c.hasDefault && !slices.Contains(e.layout.names(), c.name) }
+	}
+	found := slices.DeleteFunc(slices.Clone(t.columns), func(c column) bool { return !suits(c) })
+	switch {
+	case len(found) == 1:
+		return found[0], nil
+	case f.name == "" && isKey:
+		return column{}, errors.New("it has no primary key of one column; name the key's column in Target.Key")
+	case f.name == "":
+		return column{}, fmt.Errorf("%s suits %d columns; use a struct, whose field names one", f.path, len(found))
+	case len(found) > 1:
+		return column{}, fmt.Errorf("%s matches the columns %s and %s; rename one", f.path, found[0].name, found[1].name)
+	}
+	d := e.server
+	return column{}, fmt.Errorf("%s has no column; leave it out, or run: ALTER TABLE %s ADD COLUMN %s %s",
+		f.path, d.quote(e.layout.Table), d.quote(f.columnName()), d.typeOf(f.kind, isKey))
+}
+
+// definition returns the statement that creates the sink's table, and the table that it makes.
+func (s *sink) definition(d *server) (statement string, t table) {
+	var parts []string
+	for i, f := range slices.Concat(s.key, s.row) {
+		isKey := i < len(s.key)
+		if !isKey && f.name != "" && slices.ContainsFunc(t.columns[:len(s.key)], f.matches) {
+			continue
+		}
+		name, typeName := f.columnName(), d.typeOf(f.kind, isKey)
+		t.columns = append(t.columns, d.column(name, typeName))
+		if isKey {
+			t.primary = append(t.primary, name)
+		}
+		if isKey || !f.isNull {
+			typeName += " NOT NULL"
+		}
+		parts = append(parts, d.quote(name)+" "+typeName)
+	}
+	if s.key != nil {
+		parts, t.unique = append(parts, "PRIMARY KEY ("+d.list(t.primary)+")"), [][]string{t.primary}
+	}
+	return d.create(d.quote(s.target.Table), strings.Join(parts, ", ")), t
+}
