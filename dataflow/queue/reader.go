@@ -130,9 +130,9 @@ func (r *reader) decodeCurrent(in intake, decode decoder) error {
 
 func (r *reader) describeCurrent() string {
 	if r.current.ID == "" {
-		return "a message"
+		return fmt.Sprintf("a message on %q of %v", r.current.Topic, r.queue)
 	}
-	return fmt.Sprintf("the message %q", r.current.ID)
+	return fmt.Sprintf("the message %q on %q of %v", r.current.ID, r.current.Topic, r.queue)
 }
 
 // warnIfExpired reports that repeats have come after an outage in which the flow has forgotten their IDs.

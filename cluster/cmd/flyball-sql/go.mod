@@ -5,7 +5,9 @@ go 1.26.0
 require (
 	github.com/flyball-stream/flyball v0.0.0-20270103050628-dfdeeabcbc99
 	github.com/flyball-stream/flyball/dataflow/aws v0.0.0-20270103050628-dfdeeabcbc99
+	github.com/flyball-stream/flyball/dataflow/brokers v0.0.0-20270103050628-dfdeeabcbc99
 	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270103050628-dfdeeabcbc99
+	github.com/flyball-stream/flyball/dataflow/nats v0.0.0-20270103050628-dfdeeabcbc99
 	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270103050628-dfdeeabcbc99
 	github.com/flyball-stream/flyball/dataflow/parquet v0.0.0-20270103050628-dfdeeabcbc99
 	github.com/flyball-stream/flyball/dataflow/postgres v0.0.0-20270103050628-dfdeeabcbc99

@@ -108,7 +108,17 @@ func (t *Table) KeyOf(r Row) Row {
 func AllowDuplicates(g *dataflow.Graph) { process.BuilderOf(g).AllowDuplicates() }
 
 // ReadOptions returns the options of a table's source, each of whose records has a row.
-func ReadOptions[T any](t *Table, rowOf func(T) Row) (opts []dataflow.ReadOption[T]) {
+func ReadOptions[T any](t *Table, rowOf func(T) Row) []dataflow.ReadOption[T] {
+	opts := RedeliveryOptions(t, rowOf)
+	if t.EventTime != nil && t.Key == nil { // a table with a key would miss a late change for ever
+		opts = append(opts, dataflow.MaxBehind[T](t.Disorder, nil))
+	}
+	return opts
+}
+
+// RedeliveryOptions is [ReadOptions] for a source that delivers again. Its order depends on failures, so it sets no row
+// aside for being out of order. Only the steps that wait for the watermark find rows late.
+func RedeliveryOptions[T any](t *Table, rowOf func(T) Row) (opts []dataflow.ReadOption[T]) {
 	if t.Drops {
 		opts = append(opts, dataflow.OnError[T](dataflow.Drop))
 	}
@@ -119,9 +129,6 @@ func ReadOptions[T any](t *Table, rowOf func(T) Row) (opts []dataflow.ReadOption
 		return opts
 	}
 	opts = append(opts, dataflow.EventTime(func(v T) time.Time { return t.EventTime(rowOf(v)) }, t.Disorder))
-	if t.Key == nil { // a table with a key would miss a late change for ever
-		opts = append(opts, dataflow.MaxBehind[T](t.Disorder, nil))
-	}
 	if t.Idle > 0 {
 		opts = append(opts, dataflow.Idle[T](t.Idle))
 	}

@@ -20,6 +20,7 @@ func All(stdout io.Writer) map[string]connector.Connector {
 	return map[string]connector.Connector{
 		"discard": discard{}, "file": files{}, "http": webhooks{}, "kafka": topics{}, "objects": buckets{},
 		"postgres": &databases{}, "print": &printer{out: stdout}, "serve": server{},
+		"mqtt": mqttTopics{}, "nats": jetStreams{}, "rabbitmq": rabbitQueues{}, "redis": redisStreams{},
 	}
 }
 

@@ -32,6 +32,7 @@ var (
 	fieldNames = map[string]string{
 		"registry.Server.URL":           "registry",
 		"http.Listener.RefuseReusedIDs": "refuse_reused_ids",
+		"nats.Server.NKey":              "nkey",
 		"http.Listener.Headers":         "", // a row has only the body
 	}
 	tlsNames = map[string]string{"CA": "tls_ca", "Cert": "tls_cert", "Key": "tls_key"}

@@ -8,6 +8,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -42,8 +43,7 @@ var equivalents = map[string]string{
 func TestInventory(t *testing.T) {
 	p := newPlace(t)
 	accepted, used, goOnly := acceptedOptions(p), usedNames(p), goOnlyNames(p)
-	everywhere, needed := slices.Concat(accepted["file"], accepted["kafka"], accepted["objects"],
-		accepted["postgres"], accepted["http"]), map[string]bool{}
+	everywhere, needed := slices.Concat(slices.Collect(maps.Values(accepted))...), map[string]bool{}
 	for _, name := range goOptions(p) {
 		parts := strings.Split(name, ".")
 		owner := strings.Join(parts[:2], ".")
@@ -71,6 +71,9 @@ func TestOptionsAreDocumented(t *testing.T) {
 	common := strings.Fields("connector on_error key changes early_results event_time disorder idle advance max_ahead")
 	for connector, names := range acceptedOptions(p) {
 		text := section(p, connector) + section(p, "Formats")
+		if slices.Contains([]string{"nats", "rabbitmq", "mqtt", "redis"}, connector) {
+			text += section(p, "Queues")
+		}
 		for _, name := range names {
 			if !slices.Contains(common, name) && !strings.Contains(text, "`"+name+"`") {
 				t.Errorf("the manual lacks the option %s of %s", name, connector)
@@ -110,6 +113,15 @@ func acceptedOptions(p *place) map[string][]string {
 		{source, "http", `address = '127.0.0.1:1', sender = 'meta', verify_token = 'env:A', secret = 'env:A'`},
 		{source, "http", `address = '127.0.0.1:1', sender = 'cloudevents', origin = '*'`},
 		{sink, "http", `url = 'env:A', rate_limit = 1`},
+		{source, "nats", `url = 'nats://127.0.0.1:1'`},
+		{source, "nats", `url = 'nats://127.0.0.1:1', consumer = 'c', at_least_once`},
+		{sink, "nats", `url = 'nats://127.0.0.1:1'`},
+		{source, "rabbitmq", `url = 'amqp://127.0.0.1:1', at_least_once`},
+		{sink, "rabbitmq", `url = 'amqp://127.0.0.1:1'`},
+		{source, "mqtt", `url = 'mqtt://127.0.0.1:1', at_least_once`},
+		{sink, "mqtt", `url = 'mqtt://127.0.0.1:1'`},
+		{source, "redis", `url = 'redis://127.0.0.1:1', at_least_once`},
+		{sink, "redis", `url = 'redis://127.0.0.1:1'`},
 	} {
 		err := p.build(fmt.Sprintf(c[0], c[1], c[2]))
 		m := regexp.MustCompile(`option unknown: .* use one of: (.*)`).FindStringSubmatch(fmt.Sprint(err))

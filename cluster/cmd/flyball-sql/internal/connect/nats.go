@@ -1,0 +1,106 @@
+package connect
+
+import (
+	"cmp"
+	"strconv"
+
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/nats"
+	"github.com/flyball-stream/flyball/dataflow/sql/connector"
+	"github.com/flyball-stream/flyball/dataflow/sql/connector/rowformat"
+)
+
+// jetStreams is the connector 'nats'.
+type jetStreams struct{ appendOnly }
+
+func natsServer(o *connector.Options) nats.Server {
+	o.Required("url", "nats://localhost:4222")
+	return connectionOf[nats.Server](o)
+}
+
+func (jetStreams) Read(g *dataflow.Graph, t *connector.Table) (connector.Source, error) {
+	o := t.Options
+	server := natsServer(o)
+	if bucket := o.Text("bucket"); bucket != "" {
+		return readBucket(g, t, server.Bucket(bucket))
+	}
+	stream := cmp.Or(o.Text("stream"), t.Name)
+	if durable := o.Text("consumer"); durable != "" {
+		return readQueue(g, t, server.Consumer(stream, durable))
+	}
+	return readStream(g, t, server.Stream(stream, listOf(o.Text("subject"))...))
+}
+
+func readStream(g *dataflow.Graph, t *connector.Table, from nats.Stream) (s connector.Source, err error) {
+	type message = nats.Message[row]
+	o := t.Options
+	o.OneOf("format", "json")
+	subject := rowformat.TextColumnOf(t, "topic_column")
+	opts := append(connector.ReadOptions(t, func(m message) row { return m.Body }), nats.From[message](firstMessage(t)))
+	if !o.Bool("follow", true) {
+		opts = append(opts, nats.UntilEnd[message]())
+	}
+	if o.Bool("skip_expired", false) {
+		opts = append(opts, nats.SkipExpired[message]())
+	}
+	if o.Err() == nil {
+		f := messageFormat{decoder: rowformat.NewJSON(subject.Omit(t))}
+		messages := nats.Read(g, t.Step+"/messages", from, f, opts...)
+		s.Rows = new(dataflow.Map(messages, t.Step, func(m message) row { return subject.Set(m.Body, m.Subject) }))
+	}
+	return s, o.Err()
+}
+
+func firstMessage(t *connector.Table) nats.Start {
+	start := t.Options.Text("start")
+	switch start {
+	case "", "earliest":
+		return nats.Earliest()
+	case "latest":
+		return nats.Latest()
+	}
+	if sequence, err := strconv.ParseUint(start, 10, 64); err == nil {
+		return nats.Sequence(sequence)
+	}
+	at, ok := rowformat.ParseTime(start, t.Zone)
+	if !ok {
+		t.Options.Fail("start", "want 'earliest', 'latest', a sequence number, or a time such as '2026-01-31 12:00+01'")
+	}
+	return nats.Since(at)
+}
+
+// readBucket adds a table whose primary key has the keys of a bucket, and whose other columns are in its values.
+func readBucket(g *dataflow.Graph, t *connector.Table, from nats.Bucket) (s connector.Source, err error) {
+	o := t.Options
+	o.OneOf("format", "json")
+	key, ok := rowformat.TextKey(t)
+	if !ok {
+		o.Fail("bucket", "declare a PRIMARY KEY of one column of the type text, which gets the bucket's keys")
+	}
+	if t.EventTime != nil {
+		o.Fail("event_time", "a bucket keeps only the latest value of a key; remove the option")
+	}
+	opts := connector.ReadOptions(t, func(c nats.Change[row]) row { return c.Row })
+	if !o.Bool("follow", true) {
+		opts = append(opts, nats.UntilEnd[nats.Change[row]]())
+	}
+	if err := o.Err(); err != nil {
+		return s, err
+	}
+
+	f := messageFormat{decoder: rowformat.NewJSON(key.Omit(t))}
+	values := nats.ReadTable(g, t.Step+"/bucket", from, f, opts...)
+	changes := dataflow.Map(values.Updates(), t.Step+"/changes", func(u dataflow.Update[string, row]) (c rowformat.Change) {
+		c.Key = t.KeyOf(key.Set(cmp.Or(u.After, u.Before), u.Key))
+		if u.After != "" {
+			c.Row = key.Set(u.After, u.Key)
+		}
+		return c
+	})
+	return rowformat.Store(changes, t), nil
+}
+
+func (jetStreams) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataflow.Option) error {
+	o := t.Options
+	return writeQueue(rows, t, natsServer(o).Subject(cmp.Or(o.Text("subject"), t.Name)), opts)
+}
