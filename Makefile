@@ -149,7 +149,7 @@ system: $(WEB_TOOLS) ## Run the tests of the language and examples, and those wi
 		'go test -tags system $(TEST) ./test/system/e2e ./test/released ./...' \
 		'go test -C test/draw/lake $(TEST) .'
 
-connectors: ## Test the connectors and SQL on real servers; needs Java, Maven, micromamba, Python and PgBouncer
+connectors: ## Test the connectors and SQL on real servers; needs Java, Maven, micromamba, Python, PgBouncer and MariaDB
 	@$(WITH_SERVERS) $(LEVEL) -p 2 connectors \
 		$(foreach m,$(CONNECTORS) $(SQL),'go test -C $m $(TEST) ./...') \
 		'go test -tags servers $(TEST) $(filter-out $(BUILDS_RELEASES),$(call packages,./...))'

@@ -1,6 +1,6 @@
 // Package connector shows how to write a source and a sink outside of Flyball: a source that reads
-// the binary logs of instruments, and a transactional sink that writes reports to files.
-// docs/connectors/custom.md explains them.
+// the binary logs of instruments, a transactional sink that writes reports to files, and a driver
+// for a queue. docs/connectors/custom.md explains them.
 //
 // # Extending the source
 //
@@ -11,6 +11,7 @@
 //   - [operator.Reserver] describes a resource that stays behind if the step is removed.
 //   - [operator.Acknowledger] acknowledges on the connection that reads. Committed may run on another machine.
 //   - [operator.Urger] and [operator.Pacer] ask for early checkpoints, for senders that wait.
+//   - [operator.WatermarkHolder] keeps event time back while records may return out of order.
 //   - [operator.Continuer] keeps the records of a transaction in one checkpoint.
 //   - [operator.Advancer] moves event time on quiet input.
 //   - [operator.Intake.Arrived] reports when records reached the service, for the latency since arrival.
@@ -26,6 +27,7 @@
 //
 //   - [operator.Sharded] spares writers with destinations of their own from waiting for each other when keys move.
 //   - [operator.Expirer] is for a service that aborts transactions after a time.
+//   - [operator.Repeater] is for a service that may show an interrupted commit twice.
 //   - [operator.ResourceWriter] keeps two steps from writing to one place.
 //   - [operator.Located] is for output that is local to a machine.
 //   - [operator.Remainder] reduces what a bucket keeps of the tokens of an [operator.BarrierPreparer]. A later run

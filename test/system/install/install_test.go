@@ -82,7 +82,9 @@ func TestInstall(t *testing.T) {
 // testClone checks that the pinned modules still use the code next to them, without a download of Flyball.
 func testClone(t *testing.T, repository string) {
 	offline := []string{"GONOPROXY=" + module, "GOVCS=*:off", "GOWORK="}
-	for _, dir := range []string{"examples/orders", "examples/regions", "examples/service", "test/measure"} {
+	for _, dir := range []string{
+		"examples/orders", "examples/regions", "examples/sensors", "examples/service", "test/measure",
+	} {
 		run(t, filepath.Join(repository, dir), offline, "go", "mod", "tidy", "-diff")
 	}
 	for _, program := range []string{"flyball-sql", "flyball-transfer"} {

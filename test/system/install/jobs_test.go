@@ -21,6 +21,8 @@ import (
 var jobs = map[string]func(*user){
 	module:                                   slowestRequests,
 	module + "/dataflow/aws":                 signToken,
+	module + "/dataflow/brokers":             throughRedis,
+	module + "/dataflow/nats":                throughJetStream,
 	module + "/dataflow/kafka":               throughTopic,
 	module + "/dataflow/objects":             toBucket,
 	module + "/dataflow/parquet":             throughParquet,
@@ -51,6 +53,35 @@ func throughTopic(u *user) {
 		want = append(want, fmt.Sprint(i))
 	}
 	u.expect(u.run("sh", "-c", "sort -n out/numbers-*.jsonl"), strings.Join(want, "\n"))
+}
+
+func throughJetStream(u *user) {
+	program := u.build(read(u.t, "testdata/nats/main.go"))
+	u.write("numbers.jsonl", "1\n2\n3\n")
+	u.env = append(u.env, "NATS=nats://"+addressOf(u.t, "nats"), "STREAM="+unique())
+	u.run(program, "-flow", "send", "-state", "send")
+	u.run(program, "-flow", "receive", "-state", "receive")
+	u.expect(u.run("sh", "-c", "cat out/numbers-*.jsonl"), "1\n2\n3")
+}
+
+func throughRedis(u *user) {
+	program, url := u.build(read(u.t, "testdata/brokers/main.go")), "redis://"+addressOf(u.t, "redis")
+	u.write("numbers.jsonl", "1\n2\n3\n")
+	u.env = append(u.env, "STREAM="+unique())
+	u.run(program, "-flow", "send", "-redis-url", url, "-state", "send")
+	// A queue has no end, so the shell stops the flow.
+	u.expect(u.run("sh", "-c", `"$0" -flow receive -redis-url "$1" -state receive -interval 100ms -quiet &
+		until grep -qsx 3 out/numbers-*.jsonl; do kill -0 $! || exit 1; sleep 0.1; done
+		kill $! && wait; cat out/numbers-*.jsonl`, program, url), "1\n2\n3")
+}
+
+// addressOf returns the address of a server of test/servers/brokers.sh.
+func addressOf(t *testing.T, kind string) string {
+	address := regexp.MustCompile(kind + `=(\S+)`).FindStringSubmatch(os.Getenv("BROKERS"))
+	if address == nil {
+		t.Fatalf("BROKERS does not name %s; set it as make servers prints it", kind)
+	}
+	return address[1]
 }
 
 func toBucket(u *user) {
