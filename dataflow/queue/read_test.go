@@ -83,6 +83,20 @@ func TestAcknowledgesAfterCommit(t *testing.T) {
 	})
 }
 
+func TestWarnsWithoutState(t *testing.T) {
+	onBench(t, &broker{}, func(b *bench) {
+		for _, dir := range []string{b.config.Dir, ""} {
+			b.config.Dir = dir
+			b.start(b.copying(dataflow.AtLeastOnce))
+			time.Sleep(time.Second)
+			b.stopCleanly()
+			if hasWarned := strings.Contains(b.log.String(), "run it with -state"); hasWarned != (dir == "") {
+				b.t.Errorf("with the state directory %q, the flow has warned: %t", dir, hasWarned)
+			}
+		}
+	})
+}
+
 func TestLostAcknowledgements(t *testing.T) {
 	byBody := queue.DeduplicateBy(func(m number) string { return fmt.Sprint(m.Body) }, time.Hour)
 	for name, c := range map[string]struct {

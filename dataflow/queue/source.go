@@ -8,6 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/durable"
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
@@ -130,7 +131,19 @@ func (s *source) Start(ctx context.Context, site operator.Site) error {
 	if err := operator.RoleFormat.Start(ctx, site, s.format); err != nil {
 		return err
 	}
+	if hasTemporaryState(site) {
+		site.Log.Warn("the flow acknowledges messages, but keeps no state, so a stop or a crash loses what it has made " +
+			"of them so far; run it with -state")
+	}
 	return s.checkStart(ctx, site)
+}
+
+func hasTemporaryState(site operator.Site) bool {
+	if site.Dir == nil || site.Bucket != "" {
+		return false
+	}
+	dir, err := site.Dir()
+	return err == nil && durable.IsTemporary(dir)
 }
 
 // Check returns the error of Start.
