@@ -142,7 +142,7 @@ func (c Consumer) Subscribe(ctx context.Context, s queue.Subscription) (_ queue.
 	}
 	p.expires = min(pullTime, cmp.Or(config.MaxRequestExpires, pullTime))
 	return &subscription{
-		conn: conn, handle: consumer, puller: p, terms: termsOf(info),
+		conn: conn, handle: consumer, puller: p, terms: termsOf(info), closeTime: closeTime,
 		maxBatch: min(maxPull, cmp.Or(config.MaxRequestBatch, maxPull)),
 		idPrefix: strconv.FormatInt(stream.Created.UnixNano(), 36) + "-",
 	}, nil
@@ -159,12 +159,13 @@ func termsOf(info *jetstream.ConsumerInfo) queue.Terms {
 
 // A subscription pulls from a durable consumer. A receipt is the reply subject of its message.
 type subscription struct {
-	conn     *conn
-	handle   jetstream.Consumer
-	puller   *puller
-	terms    queue.Terms
-	maxBatch int
-	idPrefix string
+	conn      *conn
+	handle    jetstream.Consumer
+	puller    *puller
+	terms     queue.Terms
+	maxBatch  int
+	idPrefix  string
+	closeTime time.Duration // for handing messages back
 
 	mu   sync.Mutex
 	held []string // the receipts that have not been acknowledged
@@ -249,7 +250,7 @@ func (s *subscription) Backlog(ctx context.Context) (int64, error) {
 // subscription need not wait for their leases.
 func (s *subscription) Close() error {
 	defer s.conn.close()
-	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
+	ctx, cancel := context.WithTimeout(context.Background(), s.closeTime)
 	defer cancel()
 	defer context.AfterFunc(ctx, s.conn.abort)()
 
