@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -52,9 +53,11 @@ func (s Server) connect(ctx context.Context, site operator.Site) (*conn, error) 
 		nats.NoReconnect(), nats.Timeout(answerTime), nats.SkipHostLookup(), nats.SetCustomDialer(d),
 		nats.ClosedHandler(func(nc *nats.Conn) { fail(explain(cmp.Or(nc.LastError(), errSilent))) }),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
-			if !errors.Is(err, nats.ErrBadHeaderMsg) { // the message is delivered without its headers
-				fail(explain(err))
+			if errors.Is(err, nats.ErrBadHeaderMsg) {
+				site.LeaveOut("bad_headers", 1, "messages were read without their malformed headers; mend the publisher")
+				return
 			}
+			fail(explain(err))
 		}),
 	)
 	nc, err := nats.Connect(strings.Join(s.URL, ","), options...)
@@ -123,12 +126,7 @@ func ask[T any](ctx context.Context, c *conn, request func(context.Context) (T, 
 // explain marks an error of the client, and adds its remedy.
 func explain(err error) error {
 	isAny := func(targets ...error) bool {
-		for _, target := range targets {
-			if errors.Is(err, target) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
 	}
 	_, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	network, isNetwork := errors.AsType[*net.OpError](err)
@@ -161,12 +159,6 @@ func explain(err error) error {
 
 // hasCode reports whether err is an error of the JetStream API with one of the codes.
 func hasCode(err error, codes ...jetstream.ErrorCode) bool {
-	if e, ok := errors.AsType[*jetstream.APIError](err); ok {
-		for _, code := range codes {
-			if e.ErrorCode == code {
-				return true
-			}
-		}
-	}
-	return false
+	e, ok := errors.AsType[*jetstream.APIError](err)
+	return ok && slices.Contains(codes, e.ErrorCode)
 }

@@ -33,7 +33,8 @@ func (b *bench) consume(from Consumer) *bench {
 func TestWorkQueue(t *testing.T) {
 	f := shared(t)
 	from := f.workQueue(jetstream.ConsumerConfig{
-		MaxAckPending: 300, MaxRequestBatch: 50, MaxRequestExpires: time.Second / 2, MaxRequestMaxBytes: 2000, MaxDeliver: 5,
+		MaxAckPending: 300, MaxRequestBatch: 50, MaxRequestExpires: time.Second / 2, MaxRequestMaxBytes: 2000,
+		MaxDeliver: 5, AckWait: time.Minute, BackOff: []time.Duration{time.Minute, 2 * time.Minute},
 	})
 	f.publish("a", 1, 1000)
 	b := newBench(t).consume(from)

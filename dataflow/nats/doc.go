@@ -22,5 +22,6 @@
 // # Metrics
 //
 // The gauge lag has the number of sequences that a source has yet to pass, including those of other subjects, and
-// lag_seconds the age of its next message. The counters are expired, removed and reconnects, and for a table swept.
+// lag_seconds the age of its next message. The counters are expired, removed, bad_headers and reconnects, and for a
+// table swept.
 package nats

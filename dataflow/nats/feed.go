@@ -2,7 +2,6 @@ package nats
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -15,12 +14,8 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
-const (
-	// lookPause is the least time between two looks at a stream while messages trickle in behind gaps.
-	lookPause = 10 * time.Millisecond
-	// consumerLife is how long the server keeps a consumer without requests.
-	consumerLife = time.Minute
-)
+// lookPause is the least time between two looks at a stream while messages trickle in behind gaps.
+const lookPause = 10 * time.Millisecond
 
 // A feed fetches the messages of a stream for a reader, through consumers that it replaces whenever they fail.
 //
@@ -30,7 +25,6 @@ const (
 type feed struct {
 	stream   Stream
 	site     operator.Site
-	login    *remote.Login
 	lag      *lag
 	sieve    sieve
 	maxBytes int
@@ -77,7 +71,7 @@ func (f *feed) stop() {
 	}
 }
 
-// run consumes until an error is final. From the second failure in a row it shows the cause as a wait.
+// run consumes until an error is final. A refused login is not, because credentials are rotated.
 func (f *feed) run(ctx context.Context) error {
 	var pauses remote.Backoff
 	var shown remote.Cause
@@ -85,7 +79,6 @@ func (f *feed) run(ctx context.Context) error {
 	defer func() { endWait() }()
 	for {
 		err := f.consume(ctx, func() {
-			f.login.Succeed()
 			endWait()
 			pauses.Reset()
 			endWait, shown, failures = func() {}, remote.Cause{}, 0
@@ -93,13 +86,16 @@ func (f *feed) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if operator.IsPermanent(err) && !(operator.IsDenied(err) && f.login.HasSucceeded()) {
+		if operator.IsPermanent(err) && !operator.IsDenied(err) {
 			return fmt.Errorf("read %v: %w", f.stream, err)
 		}
-		if failures++; failures == 1 {
+		failures++
+		if failures == 1 {
 			f.site.Count("reconnects", 1)
 			f.site.Log.Info("replaces its consumer", "sequence", f.sieve.at.next, "err", err)
-		} else if cause := f.causeOf(err); cause != shown {
+		}
+		isRoutine := failures == 1 && errors.Is(err, errLostConsumer)
+		if cause := f.causeOf(err); cause != shown && !isRoutine {
 			endWait()
 			endWait, shown = f.site.WaitFor(cause.What, cause.Remedy), cause
 		}
@@ -161,11 +157,10 @@ func (f *feed) subscribe(ctx context.Context, c *conn) error {
 	if err := f.look(ctx); err != nil {
 		return err
 	}
-	info := f.handle.CachedInfo()
 	config := jetstream.ConsumerConfig{
 		DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: f.sieve.resumeAt(),
 	}
-	consumer, err := createFiltered(ctx, c, info, config, f.stream.filters)
+	consumer, err := createFiltered(ctx, c, f.handle.CachedInfo(), config, f.stream.filters)
 	if err != nil {
 		return err
 	}
@@ -253,65 +248,4 @@ func (f *feed) hand(ctx context.Context, b batch) (err error) {
 			return ctx.Err()
 		}
 	}
-}
-
-// The codes of the server for filters that it does not take.
-const (
-	codeFilterNotSubset    jetstream.ErrorCode = 10093
-	codeOverlappingFilters jetstream.ErrorCode = 10138
-)
-
-// createFiltered creates a consumer with the narrowest filters that the server takes. NATS 2.9 takes only one, which
-// must fit the stream's subjects, and no version takes several that overlap.
-func createFiltered(
-	ctx context.Context, c *conn, stream *jetstream.StreamInfo, config jetstream.ConsumerConfig, filters []string,
-) (*jetstream.ConsumerInfo, error) {
-	if len(filters) > 1 {
-		several := config
-		several.FilterSubjects = filters
-		info, err := createConsumer(ctx, c, stream, several)
-		if !errors.Is(err, jetstream.ErrConsumerMultipleFilterSubjectsNotSupported) &&
-			!hasCode(err, codeOverlappingFilters) {
-			return info, err
-		}
-	}
-	if len(filters) > 0 {
-		one := config
-		one.FilterSubject = enclose(filters)
-		if info, err := createConsumer(ctx, c, stream, one); !hasCode(err, codeFilterNotSubset) {
-			return info, err
-		}
-	}
-	return createConsumer(ctx, c, stream, config)
-}
-
-// createConsumer creates a consumer in memory that takes no acknowledgements.
-func createConsumer(
-	ctx context.Context, c *conn, stream *jetstream.StreamInfo, config jetstream.ConsumerConfig,
-) (*jetstream.ConsumerInfo, error) {
-	config.Name, config.AckPolicy = "flyball-"+rand.Text(), jetstream.AckNonePolicy
-	config.MemoryStorage, config.Replicas, config.InactiveThreshold = true, 1, consumerLife
-	if limit := stream.Config.ConsumerLimits.InactiveThreshold; limit > 0 {
-		config.InactiveThreshold = min(limit, consumerLife)
-	}
-	consumer, err := ask(ctx, c, func(ctx context.Context) (jetstream.Consumer, error) {
-		return c.js.CreateConsumer(ctx, stream.Config.Name, config)
-	})
-	switch {
-	case errors.Is(err, jetstream.ErrConsumerMultipleFilterSubjectsNotSupported): // it was made without filters
-		_, _ = ask(ctx, c, func(ctx context.Context) (any, error) {
-			return nil, c.js.DeleteConsumer(ctx, stream.Config.Name, config.Name)
-		})
-		return nil, err
-	case errors.Is(err, jetstream.ErrMaximumConsumersLimit):
-		return nil, fmt.Errorf("%w; raise max_consumers of the stream or the account", err)
-	case err != nil:
-		return nil, err
-	}
-	return consumer.CachedInfo(), nil
-}
-
-// deleteConsumer does not wait for the answer, since the server also removes a consumer by itself.
-func deleteConsumer(c *conn, stream, name string) {
-	_ = c.nc.PublishRequest(c.api+".CONSUMER.DELETE."+stream+"."+name, c.nc.NewInbox(), nil)
 }

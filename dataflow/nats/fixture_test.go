@@ -121,6 +121,14 @@ func (f *fixture) stored() (all []*jetstream.RawStreamMsg) {
 	return all
 }
 
+func (f *fixture) deleteConsumers() {
+	for name := range f.stream.ConsumerNames(f.t.Context()).Name() {
+		if err := f.stream.DeleteConsumer(f.t.Context(), name); !errors.Is(err, jetstream.ErrConsumerNotFound) {
+			must(f.t, err)
+		}
+	}
+}
+
 // isAtLeast reports whether the server has a version 2.minor or later.
 func (f *fixture) isAtLeast(minor int) bool {
 	n, _ := strconv.Atoi(strings.Split(f.js.Conn().ConnectedServerVersion(), ".")[1])

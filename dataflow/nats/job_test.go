@@ -26,7 +26,7 @@ const patience = 3 * time.Minute
 
 func TestMain(m *testing.M) {
 	snapshot.UseSmallVolumes()
-	roundPause = 100 * time.Millisecond
+	pauseAfter = func(time.Duration) time.Duration { return 0 }
 	os.Exit(m.Run())
 }
 

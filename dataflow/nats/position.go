@@ -26,6 +26,9 @@ type origin struct {
 	End uint64 `json:"end"`
 }
 
+// isBeginning reports whether nothing has been read since a start at the earliest message.
+func (o origin) isBeginning(at position) bool { return o.IsEarliest && at.next == o.Start }
+
 func (o origin) split() operator.Split {
 	payload, _ := json.Marshal(o) // it has only strings and numbers
 	return operator.Split{ID: splitID, Payload: payload}

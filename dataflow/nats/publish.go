@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -22,9 +21,6 @@ import (
 type Subject struct {
 	server  Server
 	subject string
-	// resumeAt has the number of confirmed messages of each call of Publish that has failed, by the ID of the first. A
-	// stream may stay full for longer than it remembers them.
-	resumeAt *sync.Map
 }
 
 var _ interface {
@@ -34,7 +30,7 @@ var _ interface {
 
 // Subject returns a target for [queue.Write]. With [queue.Route] the subject may have wildcards. A record whose route
 // is invalid, or is stored by no stream, goes to the policy of dataflow.OnRefused.
-func (s Server) Subject(subject string) Subject { return Subject{s, subject, new(sync.Map)} }
+func (s Server) Subject(subject string) Subject { return Subject{s, subject} }
 
 // String names the subject and its server.
 func (s Subject) String() string { return "the subject " + s.subject + " at " + s.server.address() }
@@ -126,31 +122,17 @@ const maxUnconfirmed = 8 << 20
 
 func (p *publisher) Publish(ctx context.Context, messages []queue.Outgoing) error {
 	defer context.AfterFunc(ctx, p.conn.abort)()
-	if len(messages) == 0 {
-		return nil
-	}
-	var done []error // the refusals of the messages that need not be sent again
-	if saved, ok := p.target.resumeAt.LoadAndDelete(messages[0].ID); ok {
-		done = saved.([]error)
-	}
-	for i, refusal := range done[:min(len(done), len(messages))] {
-		messages[i].Refusal = refusal
-	}
-	for len(done) < len(messages) {
-		rest := messages[len(done):]
-		n, err := p.publishSome(ctx, rest)
-		for _, m := range rest[:n] {
-			done = append(done, m.Refusal)
-		}
+	for len(messages) > 0 {
+		n, err := p.publishSome(ctx, messages)
 		if err != nil {
-			p.target.resumeAt.Store(messages[0].ID, done)
 			return err
 		}
+		messages = messages[n:]
 	}
 	return nil
 }
 
-// publishSome sends the first messages, and returns how many of them have been confirmed or refused.
+// publishSome sends the first messages, and returns their number when they have been confirmed or refused.
 func (p *publisher) publishSome(ctx context.Context, messages []queue.Outgoing) (int, error) {
 	var futures []jetstream.PubAckFuture // nil for a refused message
 	for bytes := 0; len(futures) < len(messages) && bytes < maxUnconfirmed; {
@@ -167,7 +149,7 @@ func (p *publisher) publishSome(ctx context.Context, messages []queue.Outgoing) 
 	for i, future := range futures {
 		if future != nil {
 			if err := p.confirm(ctx, future, &messages[i]); err != nil {
-				return i, err
+				return 0, err
 			}
 		}
 	}
@@ -275,6 +257,7 @@ func (p *publisher) confirm(ctx context.Context, future jetstream.PubAckFuture, 
 		if ack.Duplicate && ack.Sequence == 0 { // a cluster has only proposed the first, and may yet drop it
 			return errors.New("the stream is still storing an earlier try")
 		}
+		m.IsConfirmed = true
 		return nil
 	case err = <-future.Err():
 	case <-p.conn.alive.Done():

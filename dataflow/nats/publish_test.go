@@ -135,7 +135,7 @@ func TestFullStream(t *testing.T) {
 	f := shared(t).create(config)
 	b := newBench(t).write(span(1, 20), f.out())
 	b.wantWait("takes no more messages")
-	first := f.stored()[0].Header.Get(jetstream.MsgIDHeader)
+	first := f.stored()[0].Header.Get(jetstream.MsgIDHeader) // a repeat of it succeeds until it is forgotten
 	until(t, func() (bool, any) {
 		_, err := f.js.Publish(t.Context(), f.name+".out", nil, jetstream.WithMsgID(first))
 		return err != nil, nil

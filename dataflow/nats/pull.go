@@ -55,12 +55,16 @@ type delivery struct {
 
 func newPuller(c *conn, stream, consumer string, maxBytes int) (p *puller, err error) {
 	p = &puller{
-		conn: c, subject: c.api + ".CONSUMER.MSG.NEXT." + stream + "." + consumer, inbox: c.nc.NewInbox(),
+		conn: c, subject: c.pullSubject(stream, consumer), inbox: c.nc.NewInbox(),
 		arrivals: make(chan *nats.Msg, maxPull+64), silence: time.NewTimer(answerTime),
 		maxBytes: maxBytes, expires: pullTime,
 	}
 	p.sub, err = c.nc.ChanSubscribe(p.inbox+".*", p.arrivals)
 	return p, explain(err)
+}
+
+func (c *conn) pullSubject(stream, consumer string) string {
+	return c.api + ".CONSUMER.MSG.NEXT." + stream + "." + consumer
 }
 
 func (p *puller) isOpen() bool { return p.reply != "" }

@@ -31,7 +31,7 @@ func sourceOf(t *testing.T, from Stream, opts ...dataflow.ReadOption[number]) da
 
 func TestSource(t *testing.T) {
 	f := fixtureAt(t, broker.Shared(t, broker.NATS)).plain()
-	f.publish("a", 1, operator.BatchSize+50)
+	f.publish("a", 1, long.Cases(20, 20, operator.BatchSize+50))
 	f.publish("b", 1, 10)
 	f.publish("a", 1, 10)
 	dataflowtest.TestSource(t, func() dataflow.Source[number] { return sourceOf(t, f.in("a"), UntilEnd[number]()) })
@@ -320,13 +320,32 @@ func TestLostConsumer(t *testing.T) {
 	f.publish("a", 1, 5)
 	b := newBench(t).read(f.in())
 	b.wantOutput(span(1, 5))
-	for name := range f.stream.ConsumerNames(t.Context()).Name() {
-		must(t, f.stream.DeleteConsumer(t.Context(), name))
-	}
+	f.deleteConsumers()
 	f.publish("a", 6, 9)
 	b.wantOutput(span(1, 9))
 	b.stopCleanly()
 	until(t, func() (bool, any) { n := f.state().Consumers; return n == 0, n })
+}
+
+// The server removes the consumer of a flow that is slow.
+func TestLostConsumerOfSlowFlow(t *testing.T) {
+	const n = (heldPulls + 1) * maxPull
+	f := shared(t).plain()
+	f.publish("a", 1, n)
+	p := openProbe(t, f.in())
+	for next := 1; next <= n; {
+		got, err := p.read(new(operator.Fetch))
+		must(t, err)
+		if next == 1 {
+			f.deleteConsumers()
+		}
+		for _, m := range got {
+			if m.Body != next {
+				t.Fatalf("got %d, want %d", m.Body, next)
+			}
+			next++
+		}
+	}
 }
 
 // NATS 2.9 gives a stream another time of creation when it is updated between two restarts.
@@ -340,7 +359,6 @@ func TestRestarts(t *testing.T) {
 		b.wantWait("which does not answer")
 		server.Start()
 		f.connect()
-		t.Log("created at", f.stream.CachedInfo().Created)
 		f.create(jetstream.StreamConfig{MaxMsgs: int64(last * 100)}).publish("a", last+1, last+5)
 	}
 	b.wantOutput(span(1, 15))

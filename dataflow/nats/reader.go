@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
 // An intake is an [operator.Intake] of any type.
@@ -30,7 +29,6 @@ type intake interface {
 type reader struct {
 	source *source
 	site   operator.Site
-	login  *remote.Login
 	ctx    context.Context // of its feeds
 	origin origin
 	at     position
@@ -50,7 +48,7 @@ func (s *source) open(ctx context.Context, split operator.Split, offset []byte) 
 	}
 	o, at, _ := parsePosition(split, offset) // Resumes has checked them
 	s.mu.Lock()
-	r := &reader{source: s, site: s.site, login: s.login, ctx: context.WithoutCancel(ctx), origin: o, at: at}
+	r := &reader{source: s, site: s.site, ctx: context.WithoutCancel(ctx), origin: o, at: at}
 	s.mu.Unlock()
 
 	if s.warnOfFilters(r.site, at) {
@@ -62,7 +60,7 @@ func (s *source) open(ctx context.Context, split operator.Split, offset []byte) 
 	if s.stream.isBucket {
 		from = 1
 	}
-	r.startFeed(from, o.IsEarliest && at.next == o.Start)
+	r.startFeed(from, o.isBeginning(at))
 	return r, nil
 }
 
@@ -71,7 +69,7 @@ func (r *reader) startFeed(from uint64, isBeginning bool) {
 	s := r.source
 	r.batch, r.scanned = batch{}, from
 	r.feed = &feed{
-		stream: s.stream, site: r.site, login: r.login, lag: &r.lag, maxBytes: pullBytes(r.site),
+		stream: s.stream, site: r.site, lag: &r.lag, maxBytes: pullBytes(r.site),
 		sieve: sieve{
 			stream: s.stream, origin: r.origin, isBounded: s.isBounded && !s.stream.isBucket,
 			skipsExpired: s.skipsExpired, isBeginning: isBeginning, at: r.at, scanned: from,

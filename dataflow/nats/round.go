@@ -8,10 +8,8 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/changes"
 )
 
-// A round follows the one before after roundPause, or after pausePerRound times its duration if that is longer.
-var roundPause = 30 * time.Second
-
-const pausePerRound = 100
+// pauseAfter returns the time between a round that has taken some time and the next. Tests replace it.
+var pauseAfter = func(round time.Duration) time.Duration { return min(max(100*round, 30*time.Second), time.Hour) }
 
 // A tableReader reads a bucket in rounds, and follows it in between.
 //
@@ -127,6 +125,6 @@ func (t *tableReader) finishRound(in intake, add func(entry) error) error {
 		}
 	}
 	t.phase, t.mark, t.isReady = following, changes.Mark{}, true
-	t.due = time.Now().Add(max(roundPause, pausePerRound*time.Since(t.began)))
+	t.due = time.Now().Add(pauseAfter(time.Since(t.began)))
 	return nil
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
-	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
 // A reader holds the messages of up to three requests: those that it decodes, those that wait for it, and those that
@@ -35,7 +34,6 @@ type source struct {
 	mu     sync.Mutex
 	splits []operator.Split // nil before the first listing
 	site   operator.Site    // of the attempt
-	login  *remote.Login    // of the attempt; it has succeeded when a consumer has answered
 }
 
 var _ interface {
@@ -63,7 +61,7 @@ func newSource(g *dataflow.Graph, name string, from Stream, f any) *source {
 			}
 		}
 	}
-	return &source{stream: from, format: f, site: operator.Trial{}.Site(), login: new(remote.Login)}
+	return &source{stream: from, format: f, site: operator.Trial{}.Site()}
 }
 
 func (s *source) untyped() *source { return s }
@@ -85,7 +83,7 @@ func pullBytes(site operator.Site) int {
 
 func (s *source) Start(ctx context.Context, site operator.Site) error {
 	s.mu.Lock()
-	s.site, s.login = site, new(remote.Login)
+	s.site = site
 	s.mu.Unlock()
 	if err := operator.RoleFormat.Start(ctx, site, s.format); err != nil {
 		return err
@@ -141,6 +139,7 @@ func (s *source) Resumes(positions []operator.Committed) error {
 	return nil
 }
 
+// Splits finds the origin at a first start.
 func (s *source) Splits(ctx context.Context) ([]operator.Split, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -148,6 +147,9 @@ func (s *source) Splits(ctx context.Context) ([]operator.Split, error) {
 		return s.splits, nil
 	}
 	err := s.inspect(ctx, s.site, func(c *conn, handle jetstream.Stream) error {
+		if err := tryConsumer(ctx, c, handle.CachedInfo(), s.stream.filters); err != nil {
+			return err
+		}
 		o, err := s.findOrigin(ctx, c, handle.CachedInfo())
 		if err == nil {
 			s.splits = []operator.Split{o.split()}
@@ -231,7 +233,7 @@ func (s *source) checkResume(
 		return err
 	}
 	info := handle.CachedInfo()
-	mayBeGone := s.skipsExpired || s.stream.isBucket || onlyCompacts(&info.Config) || o.IsEarliest && p.Offset == nil
+	mayBeGone := s.skipsExpired || s.stream.isBucket || onlyCompacts(&info.Config) || o.isBeginning(at)
 	if first := firstOf(info); at.next < first && !mayBeGone && (!s.isBounded || at.next <= o.End) {
 		return s.stream.errExpired(at.next, first-1)
 	}

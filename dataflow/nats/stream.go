@@ -51,7 +51,13 @@ func (s Stream) lookUp(ctx context.Context, c *conn) (jetstream.Stream, error) {
 		return nil, operator.Permanent(fmt.Errorf("%s does not exist; create it, or check its name, the account and "+
 			"the domain", s.title()))
 	}
-	return handle, err
+	if err != nil {
+		return nil, err
+	}
+	if info := handle.CachedInfo(); info.Config.Replicas > 1 && info.Cluster != nil && info.Cluster.Leader == "" {
+		return nil, errors.New("the stream has no leader; start a majority of its servers") // a replica may be behind
+	}
+	return handle, nil
 }
 
 // checkConfig returns an error if the stream cannot be read by sequence.

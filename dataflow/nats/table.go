@@ -55,8 +55,8 @@ func ReadTableJSON[V any](
 //
 // Keys can also vanish without a trace, for example if the markers of deletions are removed while the flow is down. So
 // the source reads the bucket again at each start, deletes the rows that it lacks, and counts them as "swept". It also
-// does so after the bucket has dropped any message, at most twice a minute and for a hundredth of its time. A bucket
-// with a TTL is refused, unless it has limit markers.
+// does so if the bucket has dropped any message, after a pause of a hundred times the last reading, between 30
+// seconds and an hour. A bucket with a TTL is refused, unless it has limit markers.
 func ReadTable[V any](
 	g *dataflow.Graph, name string, from Bucket, f format.Format[V], opts ...dataflow.ReadOption[Change[V]],
 ) dataflow.Table[string, V] {
