@@ -25,7 +25,7 @@ const (
 	closeTime = time.Second
 )
 
-// errSilent is the error for a server that is away. It is a [net.Error], so that all such errors are one cause of a wait.
+// errSilent is the error for a server that is away. As a [net.Error] it is the same cause of a wait as a failed dial.
 var errSilent error = &net.OpError{Op: "reach", Net: "NATS", Err: errors.New("the server does not answer")}
 
 // A conn is one connection. It never reconnects, because the client would then drop or repeat messages unseen.
@@ -54,7 +54,7 @@ func (s Server) connect(ctx context.Context, site operator.Site) (*conn, error) 
 		nats.ClosedHandler(func(nc *nats.Conn) { fail(explain(cmp.Or(nc.LastError(), errSilent))) }),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			if errors.Is(err, nats.ErrBadHeaderMsg) {
-				site.LeaveOut("bad_headers", 1, "messages were read without their malformed headers; mend the publisher")
+				site.LeaveOut("bad_headers", 1, "messages were read without their malformed headers; mend the sender")
 				return
 			}
 			fail(explain(err))

@@ -44,8 +44,7 @@ func (c Consumer) Probe(ctx context.Context, site operator.Site) error {
 		if err != nil {
 			return err
 		}
-		warnings := append(storageWarnings(&stream.Config), c.warnings(&stream.Config, &consumer.CachedInfo().Config)...)
-		for _, warning := range warnings {
+		for _, warning := range c.warnings(&stream.Config, &consumer.CachedInfo().Config) {
 			site.Trouble(warning.What, warning.Remedy)
 		}
 		return nil
@@ -97,13 +96,15 @@ func faultOf(c *jetstream.ConsumerConfig) string {
 }
 
 // warnings describes the settings by which a consumer loses messages.
-func (c Consumer) warnings(stream *jetstream.StreamConfig, own *jetstream.ConsumerConfig) (all []operator.Trouble) {
+func (c Consumer) warnings(stream *jetstream.StreamConfig, own *jetstream.ConsumerConfig) []operator.Trouble {
+	all := storageWarnings(stream)
 	warn := func(remedy, format string, args ...any) {
 		all = append(all, operator.Trouble{What: fmt.Sprintf(format, args...), Remedy: remedy})
 	}
 	if own.MaxDeliver > 0 {
 		warn("set its max_deliver to -1",
-			"the consumer %s gives a message up after %d deliveries, and each restart may cost one", c.durable, own.MaxDeliver)
+			"the consumer %s gives a message up after %d deliveries, and each restart may cost one",
+			c.durable, own.MaxDeliver)
 	}
 	if own.InactiveThreshold > 0 {
 		warn("use a durable consumer without inactive_threshold",

@@ -26,7 +26,8 @@ func (f *fixture) workQueue(config jetstream.ConsumerConfig) Consumer {
 func (b *bench) consume(from Consumer) *bench {
 	return b.start(func(g *dataflow.Graph) {
 		messages := queue.ReadJSON(g, "in", from, queue.Deduplicate[int](time.Hour))
-		dataflow.Write(dataflow.Map(messages, "bodies", func(m queue.Message[int]) int { return m.Body }), "out", b.out.Sink())
+		bodies := dataflow.Map(messages, "bodies", func(m queue.Message[int]) int { return m.Body })
+		dataflow.Write(bodies, "out", b.out.Sink())
 	})
 }
 
@@ -100,10 +101,12 @@ func TestUnsuitableConsumers(t *testing.T) {
 		_, err := f.stream.CreateConsumer(t.Context(), config)
 		must(t, err)
 	}
-	_, err := f.stream.CreatePushConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "push", DeliverSubject: "to." + f.name})
+	push := jetstream.ConsumerConfig{Durable: "push", DeliverSubject: "to." + f.name}
+	_, err := f.stream.CreatePushConsumer(t.Context(), push)
 	must(t, err)
 	for name, want := range map[string]string{
-		"all": "for each message", "headers": "only headers", "push": "pushes", "none": "does not exist", "a.b": "is no name",
+		"all": "for each message", "headers": "only headers", "push": "pushes",
+		"none": "does not exist", "a.b": "is no name",
 	} {
 		wantText(t, newBench(t).consume(f.server.Consumer(f.name, name)).end(), want)
 	}

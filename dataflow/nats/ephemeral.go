@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
@@ -78,14 +79,14 @@ func deleteConsumer(c *conn, stream, name string) {
 
 // tryConsumer creates a consumer and asks it for a message, so that a first start fails without these permissions.
 func tryConsumer(ctx context.Context, c *conn, stream *jetstream.StreamInfo, filters []string) error {
-	info, err := createFiltered(ctx, c, stream, jetstream.ConsumerConfig{DeliverPolicy: jetstream.DeliverNewPolicy}, filters)
+	config := jetstream.ConsumerConfig{DeliverPolicy: jetstream.DeliverNewPolicy}
+	info, err := createFiltered(ctx, c, stream, config, filters)
 	if err != nil {
 		return err
 	}
 	defer deleteConsumer(c, info.Stream, info.Name)
-	_, err = ask(ctx, c, func(ctx context.Context) (any, error) {
-		_, err := c.nc.RequestWithContext(ctx, c.pullSubject(info.Stream, info.Name), []byte(`{"batch":1,"no_wait":true}`))
-		return nil, err
+	_, err = ask(ctx, c, func(ctx context.Context) (*nats.Msg, error) {
+		return c.nc.RequestWithContext(ctx, c.pullSubject(info.Stream, info.Name), []byte(`{"no_wait":true}`))
 	})
 	return err
 }

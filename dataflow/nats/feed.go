@@ -20,8 +20,8 @@ const lookPause = 10 * time.Millisecond
 // A feed fetches the messages of a stream for a reader, through consumers that it replaces whenever they fail.
 //
 // A consumer passes removed messages without a word, just like those of other subjects. So the feed looks at the stream
-// after each gap, and before it hands on what follows. A stream's first sequence only rises. If it is not beyond the gap
-// even then, retention had removed nothing there when the consumer came by.
+// after each gap, and before it hands on what follows. A stream's first sequence only rises. If it is not beyond the
+// gap even then, retention had removed nothing there when the consumer came by.
 type feed struct {
 	stream   Stream
 	site     operator.Site

@@ -53,7 +53,9 @@ func TestToken(t *testing.T) {
 	t.Parallel()
 	server := broker.Start(t, broker.NATS, `authorization { token: sesame }`)
 	wantLogin(fixtureAt(t, server.Address, nats.Token("sesame")), Server{Token: secretWith(t, "sesame")},
-		map[string]Server{"Authorization Violation": {Token: secretWith(t, "sesame2")}, "missing": {Token: "@/missing"}})
+		map[string]Server{
+			"Authorization Violation": {Token: secretWith(t, "sesame2")}, "missing": {Token: "@/missing"},
+		})
 }
 
 type keyPair struct {
@@ -77,7 +79,8 @@ func TestNKey(t *testing.T) {
 	server := broker.Start(t, broker.NATS, fmt.Sprintf(`authorization { users: [{nkey: %s}] }`, user.public))
 	wantLogin(fixtureAt(t, server.Address, nats.Nkey(user.public, user.Sign)), Server{NKey: fileWith(t, user.seed)},
 		map[string]Server{
-			"Authorization Violation": {NKey: fileWith(t, stranger.seed)}, "read the NKey": {NKey: fileWith(t, "sesame")},
+			"Authorization Violation": {NKey: fileWith(t, stranger.seed)},
+			"read the NKey":           {NKey: fileWith(t, "sesame")},
 		})
 }
 
@@ -101,7 +104,8 @@ func TestCredentials(t *testing.T) {
 	root, user := newKeyPair(t, nkeys.PrefixByteOperator), newKeyPair(t, nkeys.PrefixByteUser)
 	system, account := newKeyPair(t, nkeys.PrefixByteAccount), newKeyPair(t, nkeys.PrefixByteAccount)
 	server := broker.Start(t, broker.NATS,
-		"operator: "+fileWith(t, root.issue(t, root, "operator", "")), "resolver: MEMORY", "system_account: "+system.public,
+		"operator: "+fileWith(t, root.issue(t, root, "operator", "")), "resolver: MEMORY",
+		"system_account: "+system.public,
 		fmt.Sprintf("resolver_preload: {%s: %q, %s: %q}", system.public, root.issue(t, system, "account", ""),
 			account.public, root.issue(t, account, "account", `, "limits": {`+unlimited+
 				`, "conn": -1, "imports": -1, "mem_storage": -1, "disk_storage": -1, "streams": -1, "consumer": -1}`)))
@@ -196,7 +200,7 @@ func TestDomain(t *testing.T) {
 }
 
 func TestPasswordInURL(t *testing.T) {
-	for _, url := range []string{"nats://flow:sesame@127.0.0.1:1", "sesame@127.0.0.1:1", "nats://a:sesame/%@127.0.0.1:1"} {
+	for _, url := range []string{"nats://a:sesame@127.0.0.1:1", "sesame@127.0.0.1:1", "a:sesame/%@127.0.0.1:1"} {
 		target := Server{URL: []string{url}}.Subject("a")
 		err := target.Probe(t.Context(), operator.Site{})
 		wantText(t, err, "the URL has credentials")

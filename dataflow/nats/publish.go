@@ -37,37 +37,49 @@ func (s Subject) String() string { return "the subject " + s.subject + " at " + 
 
 // Probe implements [queue.Target].
 func (s Subject) Probe(ctx context.Context, site operator.Site) error {
-	config, err := s.describe(ctx, site)
-	if err != nil {
-		return err
-	}
-	for _, warning := range storageWarnings(config) {
-		site.Trouble(warning.What, warning.Remedy)
-	}
-	return nil
+	return s.inspect(ctx, site, func(c *conn, config *jetstream.StreamConfig) {
+		for _, warning := range writeWarnings(c, config) {
+			site.Trouble(warning.What, warning.Remedy)
+		}
+	})
 }
 
 // DuplicateWindow implements [queue.Deduplicator]. It is the window of the stream that stores the subject.
-func (s Subject) DuplicateWindow(ctx context.Context) (time.Duration, error) {
-	config, err := s.describe(ctx, operator.Site{})
-	if err != nil {
-		return 0, err
-	}
-	return config.Duplicates, nil
+func (s Subject) DuplicateWindow(ctx context.Context) (window time.Duration, err error) {
+	err = s.inspect(ctx, operator.Site{}, func(_ *conn, config *jetstream.StreamConfig) { window = config.Duplicates })
+	return window, err
 }
 
-func (s Subject) describe(ctx context.Context, site operator.Site) (config *jetstream.StreamConfig, err error) {
+// inspect calls f with the stream that stores the subject.
+func (s Subject) inspect(ctx context.Context, site operator.Site, f func(*conn, *jetstream.StreamConfig)) error {
 	if err := checkFilter(s.subject); err != nil {
-		return nil, operator.Permanent(err)
+		return operator.Permanent(err)
 	}
-	err = s.server.with(ctx, site, func(c *conn) (err error) {
-		config, err = findStream(ctx, c, s.subject)
+	err := s.server.with(ctx, site, func(c *conn) error {
+		config, err := findStream(ctx, c, s.subject)
+		if err == nil {
+			f(c, config)
+		}
 		return err
 	})
 	if errors.Is(err, errNotStored) {
-		err = operator.Permanent(err)
+		return operator.Permanent(err)
 	}
-	return config, err
+	return err
+}
+
+// writeWarnings describes the settings by which a stream loses messages that it has confirmed to a publisher.
+func writeWarnings(c *conn, config *jetstream.StreamConfig) []operator.Trouble {
+	warnings, version := storageWarnings(config), c.nc.ConnectedServerVersion()
+	isOld := strings.HasPrefix(version, "2.9.") || strings.HasPrefix(version, "2.10.")
+	if isOld && config.Discard == jetstream.DiscardNew && config.MaxBytes > 0 {
+		warnings = append(warnings, operator.Trouble{
+			What: fmt.Sprintf("NATS %s may drop small messages of the stream %s at its max_bytes, instead of "+
+				"rejecting new ones", version, config.Name),
+			Remedy: "limit the stream by max_msgs, or upgrade the server",
+		})
+	}
+	return warnings
 }
 
 var errNotStored = errors.New("no stream stores and confirms the subject")
@@ -147,10 +159,11 @@ func (p *publisher) publishSome(ctx context.Context, messages []queue.Outgoing) 
 		}
 	}
 	for i, future := range futures {
-		if future != nil {
-			if err := p.confirm(ctx, future, &messages[i]); err != nil {
-				return 0, err
-			}
+		if future == nil {
+			continue
+		}
+		if err := p.confirm(ctx, future, &messages[i]); err != nil {
+			return 0, err
 		}
 	}
 	return len(futures), nil
@@ -225,7 +238,7 @@ func (p *publisher) streamOf(ctx context.Context, subject string) (*jetstream.St
 		}
 	}
 	p.streams = append(p.streams, stream)
-	warnings := storageWarnings(stream)
+	warnings := writeWarnings(p.conn, stream)
 	if own := p.streams[0]; stream.Duplicates < own.Duplicates {
 		warnings = append(warnings, operator.Trouble{
 			What: fmt.Sprintf("records are routed to the stream %s, which drops repeats only within %v",
@@ -262,6 +275,8 @@ func (p *publisher) confirm(ctx context.Context, future jetstream.PubAckFuture, 
 	case err = <-future.Err():
 	case <-p.conn.alive.Done():
 		return context.Cause(p.conn.alive)
+	case <-time.After(answerTime): // a cluster drops answers with its leader, and the repeat must be within the window
+		return errSilent
 	case <-ctx.Done():
 		return errSilent
 	}
@@ -271,7 +286,8 @@ func (p *publisher) confirm(ctx context.Context, future jetstream.PubAckFuture, 
 		return fmt.Errorf("no stream answers for the subject %q; check that it exists and has a leader",
 			future.Msg().Subject)
 	case hasCode(err, codeStoreFailed):
-		return fmt.Errorf("the stream takes no more messages: %s; consume them, or raise its limits", answer.Description)
+		return fmt.Errorf("the stream takes no more messages: %s; consume them, or raise its limits",
+			answer.Description)
 	case hasCode(err, codeSealed):
 		return operator.Permanent(errors.New("the stream is sealed; write to another"))
 	case hasCode(err, refusalCodes...):

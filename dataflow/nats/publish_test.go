@@ -147,3 +147,22 @@ func TestFullStream(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+// Old servers leave out the overhead of a message when they ask whether it fits, and then drop earlier ones.
+func TestLimitOfBytes(t *testing.T) {
+	f := shared(t).create(jetstream.StreamConfig{MaxBytes: 1000, Discard: jetstream.DiscardNew})
+	p, err := f.out().Connect(t.Context(), operator.Site{})
+	must(t, err)
+	defer p.Close()
+	for n := 0; n < 50 && err == nil; n++ {
+		err = p.Publish(t.Context(), []queue.Outgoing{{ID: strconv.Itoa(n), Body: []byte("1")}})
+	}
+	hasWarned := false
+	must(t, f.out().Probe(t.Context(), operator.Site{Report: func(operator.Trouble) func() {
+		hasWarned = true
+		return func() {}
+	}}))
+	if first := f.state().FirstSeq; (first > 1) != hasWarned {
+		t.Errorf("the stream begins at %d; warned: %v", first, hasWarned)
+	}
+}

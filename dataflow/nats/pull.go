@@ -85,8 +85,8 @@ func (p *puller) request(messages int) error {
 	return explain(p.conn.nc.PublishRequest(p.subject, p.reply, body))
 }
 
-// receive appends the deliveries that are at hand, up to limit in all, or until the request ends. If it has got nothing,
-// it waits.
+// receive appends the deliveries that are at hand, up to limit in all, or until the request ends. If it has got
+// nothing, it waits.
 func (p *puller) receive(ctx context.Context, to []delivery, limit int) ([]delivery, error) {
 	for isFirst := true; p.isOpen() && len(to) < limit && (isFirst || len(p.arrivals) > 0); isFirst = false {
 		m, err := p.next(ctx)
@@ -178,5 +178,6 @@ func parseDelivery(m *nats.Msg) (d delivery, ok bool) {
 			return d, false
 		}
 	}
-	return delivery{Msg: m, isRepeat: fields[0] > 1, sequence: fields[1], number: fields[2], time: int64(fields[3])}, true
+	d = delivery{Msg: m, isRepeat: fields[0] > 1, sequence: fields[1], number: fields[2], time: int64(fields[3])}
+	return d, true
 }

@@ -33,8 +33,8 @@ func ReadJSON[T any](
 // Read adds a source that reads the messages of a stream in order, each exactly once. A message that cannot be decoded
 // goes to the policy of [dataflow.OnError].
 //
-// The stream must have the retention "limits"; for others see [Server.Consumer]. If subjects are added between two runs,
-// the flow warns that it lacks their earlier messages.
+// The stream must have the retention "limits"; for others see [Server.Consumer]. If subjects are added between two
+// runs, the flow warns that it lacks their earlier messages.
 func Read[T any](
 	g *dataflow.Graph, name string, from Stream, f format.Format[T], opts ...dataflow.ReadOption[Message[T]],
 ) dataflow.Stream[Message[T]] {

@@ -13,10 +13,10 @@ var pauseAfter = func(round time.Duration) time.Duration { return min(max(100*ro
 
 // A tableReader reads a bucket in rounds, and follows it in between.
 //
-// A bucket does not tell which of its messages it has removed, and the source does not know the table's keys. So a round
-// reads the bucket from its start. Messages before the position only show that their keys exist, and the others are
-// changes as always. Then the round sweeps the rows that it has not seen; see [changes.Mark]. The first round of a new
-// table has nothing to sweep. A reader begins with a round, so a checkpoint needs no progress of one.
+// A bucket does not tell which of its messages it has removed, and the source does not know the table's keys. So a
+// round reads the bucket from its start. Messages before the position only show that their keys exist, and the others
+// are changes as always. Then the round sweeps the rows that it has not seen; see [changes.Mark]. The first round of a
+// new table has nothing to sweep. A reader begins with a round, so a checkpoint needs no progress of one.
 //
 // A key that is written during a round leaves a gap, and moves to the end. So each gap moves the goal to the end that
 // the bucket has afterwards. At the goal, the round has seen each key that existed when the goal was set.

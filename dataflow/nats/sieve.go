@@ -9,7 +9,8 @@ type sieve struct {
 	isBounded    bool // sequences beyond the origin's end do not matter
 	skipsExpired bool
 	// isBeginning is set during the first request of a start at the earliest message. A full stream drops its earliest
-	// messages all the time, and nobody has asked for these.
+	// messages all the time, and nobody has asked for these. That excuses the gap before the first message, and with
+	// filters those between the old messages that follow it.
 	isBeginning bool
 
 	at position
@@ -30,8 +31,8 @@ type batch struct {
 	expired, removed uint64
 }
 
-// resumeAt returns the sequence at which a new consumer starts. That is the last message that was read, if any: a server
-// that has lost the end of a stream gives its sequences to other messages, and only a second look can tell.
+// resumeAt returns the sequence at which a new consumer starts. That is the last message that was read, if any: a
+// server that has lost the end of a stream gives its sequences to other messages, and only a second look can tell.
 func (s *sieve) resumeAt() uint64 {
 	if s.at.last > 0 {
 		return min(s.scanned, s.at.last)
@@ -112,7 +113,7 @@ func (s *sieve) pass(end uint64, b *batch) error {
 		return nil
 	}
 	b.hasGap = true
-	if s.isBeginning {
+	if s.isBeginning && (s.at.last == 0 || len(s.stream.filters) > 0 && end <= s.origin.End) {
 		from = max(from, s.origin.End+1)
 	}
 	if !s.stream.isBucket {

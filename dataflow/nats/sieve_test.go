@@ -16,12 +16,12 @@ func TestGaps(t *testing.T) {
 		sequences []int // negative for a heartbeat
 		want      string
 	}{
-		"removed before the first start": {sequences: []int{10, 15}, want: "2 read, next 16"},
-		"removed later":                  {sequences: []int{10, 25}, want: "2 read, next 26, 4 removed"},
-		"other subjects":                 {sieve: sieve{stream: filtered}, sequences: []int{25, -30}, want: "1 read, next 31"},
-		"expired behind the source":      {view: view{first: 30}, sequences: []int{10, 11}, want: "2 read, next 12"},
-		"expired":                        {view: view{first: 15}, sequences: []int{10, 15}, want: "1 read, next 11, lost"},
-		"expired to the end":             {view: view{first: 15}, sequences: []int{-14}, want: "0 read, next 10, lost"},
+		"removed long ago": {sequences: []int{10, 15}, want: "2 read, next 16"},
+		"removed later":    {sequences: []int{10, 25}, want: "2 read, next 26, 4 removed"},
+		"other subjects":   {sieve: sieve{stream: filtered}, sequences: []int{25, -30}, want: "1 read, next 31"},
+		"expired behind":   {view: view{first: 30}, sequences: []int{10, 11}, want: "2 read, next 12"},
+		"expired":          {view: view{first: 15}, sequences: []int{10, 15}, want: "1 read, next 11, lost"},
+		"all expired":      {view: view{first: 15}, sequences: []int{-14}, want: "0 read, next 10, lost"},
 		"skipped": {
 			sieve: sieve{skipsExpired: true}, view: view{first: 23}, sequences: []int{25},
 			want: "1 read, next 26, 13 expired, 2 removed",
@@ -30,6 +30,10 @@ func TestGaps(t *testing.T) {
 		"the start of a full stream": {
 			sieve: sieve{stream: filtered, isBeginning: true}, view: view{first: 18}, sequences: []int{12, 16},
 			want: "2 read, next 17",
+		},
+		"purged at the start": {
+			sieve: sieve{stream: filtered, isBeginning: true}, view: view{first: 21}, sequences: []int{10, -20},
+			want: "1 read, next 11, lost",
 		},
 		"expired since the start": {
 			sieve: sieve{isBeginning: true}, view: view{first: 22}, sequences: []int{22}, want: "0 read, next 10, lost",

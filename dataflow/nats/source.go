@@ -88,9 +88,12 @@ func (s *source) Start(ctx context.Context, site operator.Site) error {
 	if err := operator.RoleFormat.Start(ctx, site, s.format); err != nil {
 		return err
 	}
-	return s.inspect(ctx, site, func(_ *conn, handle jetstream.Stream) error {
+	return s.inspect(ctx, site, func(c *conn, handle jetstream.Stream) error {
 		s.stream.warnOfConfig(site, &handle.CachedInfo().Config)
-		return nil
+		if site.Restored > 0 {
+			return nil
+		}
+		return tryConsumer(ctx, c, handle.CachedInfo(), s.stream.filters)
 	})
 }
 
@@ -147,9 +150,6 @@ func (s *source) Splits(ctx context.Context) ([]operator.Split, error) {
 		return s.splits, nil
 	}
 	err := s.inspect(ctx, s.site, func(c *conn, handle jetstream.Stream) error {
-		if err := tryConsumer(ctx, c, handle.CachedInfo(), s.stream.filters); err != nil {
-			return err
-		}
 		o, err := s.findOrigin(ctx, c, handle.CachedInfo())
 		if err == nil {
 			s.splits = []operator.Split{o.split()}
@@ -268,7 +268,8 @@ func (s *source) CheckRewind(ctx context.Context, positions []operator.Committed
 			if err != nil {
 				return err
 			}
-			if start := max(now.Start, firstOf(info)); start > o.Start && !(now.IsEarliest && onlyCompacts(&info.Config)) {
+			start := max(now.Start, firstOf(info))
+			if start > o.Start && !(now.IsEarliest && onlyCompacts(&info.Config)) {
 				return operator.Permanent(fmt.Errorf("the flow has read it from sequence %d, and would now begin at %d",
 					o.Start, start))
 			}

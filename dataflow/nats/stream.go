@@ -100,7 +100,7 @@ func storageWarnings(c *jetstream.StreamConfig) []operator.Trouble {
 		}}
 	case c.PersistMode == jetstream.AsyncPersistMode:
 		return []operator.Trouble{{
-			What:   fmt.Sprintf("the stream %s confirms messages before it writes them, and loses some in a crash", c.Name),
+			What:   fmt.Sprintf("the stream %s confirms unwritten messages, and loses them in a crash", c.Name),
 			Remedy: "use a stream with the default persist mode",
 		}}
 	}

@@ -61,7 +61,8 @@ func ReadTable[V any](
 	g *dataflow.Graph, name string, from Bucket, f format.Format[V], opts ...dataflow.ReadOption[Change[V]],
 ) dataflow.Table[string, V] {
 	mark := func(change unsafe.Pointer) changes.Mark { return (*Change[V])(change).mark }
-	records := dataflow.Read(g, name, changeSource[V]{newSource(g, name, from.stream, f), f, changes.Groups(g)}, opts...)
+	s := changeSource[V]{newSource(g, name, from.stream, f), f, changes.Groups(g)}
+	records := dataflow.Read(g, name, s, opts...)
 	byKey := dataflow.KeyBy(records, name+"/key", func(c Change[V]) string { return c.Key }, changes.Route(g, mark))
 	return changes.Table(g, byKey, name, changes.Rules[Change[V], V]{
 		Row: func(c *Change[V]) (*V, bool) {
@@ -99,7 +100,9 @@ type changeReader[V any] struct {
 func (r changeReader[V]) Read(ctx context.Context, in *operator.Intake[Change[V]]) error {
 	return r.readTable(ctx, in, func(e entry) error {
 		c := &in.Slots(1)[0]
-		*c = Change[V]{Key: e.key, Deleted: e.isDeleted, IsCheck: e.isCheck, Time: time.Unix(0, e.time).UTC(), mark: e.mark}
+		*c = Change[V]{
+			Key: e.key, Deleted: e.isDeleted, IsCheck: e.isCheck, Time: time.Unix(0, e.time).UTC(), mark: e.mark,
+		}
 		if !e.isDeleted && !e.isCheck {
 			if err := r.format.Decode(e.value, &c.Row); err != nil {
 				return err

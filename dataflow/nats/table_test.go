@@ -13,7 +13,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
+	"github.com/flyball-stream/flyball/dataflow/internal/changes"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/test/kit/long"
 )
@@ -35,7 +37,8 @@ func newMirror(f *fixture, config jetstream.KeyValueConfig) *mirror {
 	t.Cleanup(func() { must(t, f.js.DeleteKeyValue(context.Background(), config.Bucket)) })
 	stream, err := f.js.Stream(t.Context(), "KV_"+f.name)
 	must(t, err)
-	return &mirror{newBench(t), f.server.Bucket(f.name), kv, stream, dataflowtest.NewCollected[dataflow.Update[string, int]]()}
+	updates := dataflowtest.NewCollected[dataflow.Update[string, int]]()
+	return &mirror{newBench(t), f.server.Bucket(f.name), kv, stream, updates}
 }
 
 func (m *mirror) run(opts ...dataflow.ReadOption[Change[int]]) *mirror {
@@ -118,12 +121,12 @@ func TestBusyBucket(t *testing.T) {
 	}
 }
 
-func TestTableIsHeldBackWhileItLoads(t *testing.T) {
+func TestTableCatchesUpWhenItIsLoaded(t *testing.T) {
 	f := shared(t)
 	m := newMirror(f, jetstream.KeyValueConfig{History: 2})
 	const n = 3 * maxPull
 	for i := range n {
-		_, err := f.js.PublishAsync(fmt.Sprintf("$KV.%s.k%d", f.name, i), []byte("1"), jetstream.WithStallWait(patience))
+		_, err := f.js.PublishAsync(fmt.Sprint("$KV.", f.name, ".", i), []byte("1"), jetstream.WithStallWait(patience))
 		must(t, err)
 	}
 	<-f.js.PublishAsyncComplete()
@@ -170,4 +173,18 @@ func TestBucketWithTTL(t *testing.T) {
 	until(t, func() (bool, any) { _, err := m.kv.Get(t.Context(), "goes"); return err != nil, nil })
 	m.put("later", 3)
 	m.wantRows(map[string]int{"stays": 1, "later": 3})
+}
+
+// Changes travel between hosts, and a sweep that has lost its mark would delete nothing.
+func TestChangeKeepsItsMark(t *testing.T) {
+	c, err := codec.For[Change[int]]()
+	must(t, err)
+	want := Change[int]{IsCheck: true, mark: changes.Mark{Round: 2, Group: 3, IsSweep: true}}
+	var got Change[int]
+	encoded, err := c.Append(nil, &want)
+	must(t, err)
+	_, err = c.Decode(encoded, &got)
+	if err != nil || got.mark != want.mark {
+		t.Errorf("got %v, %v", got, err)
+	}
 }
