@@ -44,8 +44,7 @@ func (c Consumer) Probe(ctx context.Context, site operator.Site) error {
 		if err != nil {
 			return err
 		}
-		warnings := append(storageWarnings(&stream.Config), c.warnings(&stream.Config, &consumer.CachedInfo().Config)...)
-		for _, warning := range warnings {
+		for _, warning := range c.warnings(&stream.Config, &consumer.CachedInfo().Config) {
 			site.Trouble(warning.What, warning.Remedy)
 		}
 		return nil
@@ -97,13 +96,15 @@ func faultOf(c *jetstream.ConsumerConfig) string {
 }
 
 // warnings describes the settings by which a consumer loses messages.
-func (c Consumer) warnings(stream *jetstream.StreamConfig, own *jetstream.ConsumerConfig) (all []operator.Trouble) {
+func (c Consumer) warnings(stream *jetstream.StreamConfig, own *jetstream.ConsumerConfig) []operator.Trouble {
+	all := storageWarnings(stream)
 	warn := func(remedy, format string, args ...any) {
 		all = append(all, operator.Trouble{What: fmt.Sprintf(format, args...), Remedy: remedy})
 	}
 	if own.MaxDeliver > 0 {
 		warn("set its max_deliver to -1",
-			"the consumer %s gives a message up after %d deliveries, and each restart may cost one", c.durable, own.MaxDeliver)
+			"the consumer %s gives a message up after %d deliveries, and each restart may cost one",
+			c.durable, own.MaxDeliver)
 	}
 	if own.InactiveThreshold > 0 {
 		warn("use a durable consumer without inactive_threshold",
@@ -142,7 +143,7 @@ func (c Consumer) Subscribe(ctx context.Context, s queue.Subscription) (_ queue.
 	}
 	p.expires = min(pullTime, cmp.Or(config.MaxRequestExpires, pullTime))
 	return &subscription{
-		conn: conn, handle: consumer, puller: p, terms: termsOf(info),
+		conn: conn, handle: consumer, puller: p, terms: termsOf(info), closeTime: closeTime,
 		maxBatch: min(maxPull, cmp.Or(config.MaxRequestBatch, maxPull)),
 		idPrefix: strconv.FormatInt(stream.Created.UnixNano(), 36) + "-",
 	}, nil
@@ -159,12 +160,13 @@ func termsOf(info *jetstream.ConsumerInfo) queue.Terms {
 
 // A subscription pulls from a durable consumer. A receipt is the reply subject of its message.
 type subscription struct {
-	conn     *conn
-	handle   jetstream.Consumer
-	puller   *puller
-	terms    queue.Terms
-	maxBatch int
-	idPrefix string
+	conn      *conn
+	handle    jetstream.Consumer
+	puller    *puller
+	terms     queue.Terms
+	maxBatch  int
+	idPrefix  string
+	closeTime time.Duration // for handing messages back
 
 	mu   sync.Mutex
 	held []string // the receipts that have not been acknowledged
@@ -249,7 +251,7 @@ func (s *subscription) Backlog(ctx context.Context) (int64, error) {
 // subscription need not wait for their leases.
 func (s *subscription) Close() error {
 	defer s.conn.close()
-	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
+	ctx, cancel := context.WithTimeout(context.Background(), s.closeTime)
 	defer cancel()
 	defer context.AfterFunc(ctx, s.conn.abort)()
 

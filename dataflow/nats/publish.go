@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -22,9 +21,6 @@ import (
 type Subject struct {
 	server  Server
 	subject string
-	// resumeAt has the number of confirmed messages of each call of Publish that has failed, by the ID of the first. A
-	// stream may stay full for longer than it remembers them.
-	resumeAt *sync.Map
 }
 
 var _ interface {
@@ -34,44 +30,56 @@ var _ interface {
 
 // Subject returns a target for [queue.Write]. With [queue.Route] the subject may have wildcards. A record whose route
 // is invalid, or is stored by no stream, goes to the policy of dataflow.OnRefused.
-func (s Server) Subject(subject string) Subject { return Subject{s, subject, new(sync.Map)} }
+func (s Server) Subject(subject string) Subject { return Subject{s, subject} }
 
 // String names the subject and its server.
 func (s Subject) String() string { return "the subject " + s.subject + " at " + s.server.address() }
 
 // Probe implements [queue.Target].
 func (s Subject) Probe(ctx context.Context, site operator.Site) error {
-	config, err := s.describe(ctx, site)
-	if err != nil {
-		return err
-	}
-	for _, warning := range storageWarnings(config) {
-		site.Trouble(warning.What, warning.Remedy)
-	}
-	return nil
+	return s.inspect(ctx, site, func(c *conn, config *jetstream.StreamConfig) {
+		for _, warning := range writeWarnings(c, config) {
+			site.Trouble(warning.What, warning.Remedy)
+		}
+	})
 }
 
 // DuplicateWindow implements [queue.Deduplicator]. It is the window of the stream that stores the subject.
-func (s Subject) DuplicateWindow(ctx context.Context) (time.Duration, error) {
-	config, err := s.describe(ctx, operator.Site{})
-	if err != nil {
-		return 0, err
-	}
-	return config.Duplicates, nil
+func (s Subject) DuplicateWindow(ctx context.Context) (window time.Duration, err error) {
+	err = s.inspect(ctx, operator.Site{}, func(_ *conn, config *jetstream.StreamConfig) { window = config.Duplicates })
+	return window, err
 }
 
-func (s Subject) describe(ctx context.Context, site operator.Site) (config *jetstream.StreamConfig, err error) {
+// inspect calls f with the stream that stores the subject.
+func (s Subject) inspect(ctx context.Context, site operator.Site, f func(*conn, *jetstream.StreamConfig)) error {
 	if err := checkFilter(s.subject); err != nil {
-		return nil, operator.Permanent(err)
+		return operator.Permanent(err)
 	}
-	err = s.server.with(ctx, site, func(c *conn) (err error) {
-		config, err = findStream(ctx, c, s.subject)
+	err := s.server.with(ctx, site, func(c *conn) error {
+		config, err := findStream(ctx, c, s.subject)
+		if err == nil {
+			f(c, config)
+		}
 		return err
 	})
 	if errors.Is(err, errNotStored) {
-		err = operator.Permanent(err)
+		return operator.Permanent(err)
 	}
-	return config, err
+	return err
+}
+
+// writeWarnings describes the settings by which a stream loses messages that it has confirmed to a publisher.
+func writeWarnings(c *conn, config *jetstream.StreamConfig) []operator.Trouble {
+	warnings, version := storageWarnings(config), c.nc.ConnectedServerVersion()
+	isOld := strings.HasPrefix(version, "2.9.") || strings.HasPrefix(version, "2.10.")
+	if isOld && config.Discard == jetstream.DiscardNew && config.MaxBytes > 0 {
+		warnings = append(warnings, operator.Trouble{
+			What: fmt.Sprintf("NATS %s may drop small messages of the stream %s at its max_bytes, instead of "+
+				"rejecting new ones", version, config.Name),
+			Remedy: "limit the stream by max_msgs, or upgrade the server",
+		})
+	}
+	return warnings
 }
 
 var errNotStored = errors.New("no stream stores and confirms the subject")
@@ -126,31 +134,17 @@ const maxUnconfirmed = 8 << 20
 
 func (p *publisher) Publish(ctx context.Context, messages []queue.Outgoing) error {
 	defer context.AfterFunc(ctx, p.conn.abort)()
-	if len(messages) == 0 {
-		return nil
-	}
-	var done []error // the refusals of the messages that need not be sent again
-	if saved, ok := p.target.resumeAt.LoadAndDelete(messages[0].ID); ok {
-		done = saved.([]error)
-	}
-	for i, refusal := range done[:min(len(done), len(messages))] {
-		messages[i].Refusal = refusal
-	}
-	for len(done) < len(messages) {
-		rest := messages[len(done):]
-		n, err := p.publishSome(ctx, rest)
-		for _, m := range rest[:n] {
-			done = append(done, m.Refusal)
-		}
+	for len(messages) > 0 {
+		n, err := p.publishSome(ctx, messages)
 		if err != nil {
-			p.target.resumeAt.Store(messages[0].ID, done)
 			return err
 		}
+		messages = messages[n:]
 	}
 	return nil
 }
 
-// publishSome sends the first messages, and returns how many of them have been confirmed or refused.
+// publishSome sends the first messages, and returns their number when they have been confirmed or refused.
 func (p *publisher) publishSome(ctx context.Context, messages []queue.Outgoing) (int, error) {
 	var futures []jetstream.PubAckFuture // nil for a refused message
 	for bytes := 0; len(futures) < len(messages) && bytes < maxUnconfirmed; {
@@ -165,10 +159,11 @@ func (p *publisher) publishSome(ctx context.Context, messages []queue.Outgoing) 
 		}
 	}
 	for i, future := range futures {
-		if future != nil {
-			if err := p.confirm(ctx, future, &messages[i]); err != nil {
-				return i, err
-			}
+		if future == nil {
+			continue
+		}
+		if err := p.confirm(ctx, future, &messages[i]); err != nil {
+			return 0, err
 		}
 	}
 	return len(futures), nil
@@ -243,7 +238,7 @@ func (p *publisher) streamOf(ctx context.Context, subject string) (*jetstream.St
 		}
 	}
 	p.streams = append(p.streams, stream)
-	warnings := storageWarnings(stream)
+	warnings := writeWarnings(p.conn, stream)
 	if own := p.streams[0]; stream.Duplicates < own.Duplicates {
 		warnings = append(warnings, operator.Trouble{
 			What: fmt.Sprintf("records are routed to the stream %s, which drops repeats only within %v",
@@ -275,10 +270,13 @@ func (p *publisher) confirm(ctx context.Context, future jetstream.PubAckFuture, 
 		if ack.Duplicate && ack.Sequence == 0 { // a cluster has only proposed the first, and may yet drop it
 			return errors.New("the stream is still storing an earlier try")
 		}
+		m.IsConfirmed = true
 		return nil
 	case err = <-future.Err():
 	case <-p.conn.alive.Done():
 		return context.Cause(p.conn.alive)
+	case <-time.After(answerTime): // a cluster drops answers with its leader, and the repeat must be within the window
+		return errSilent
 	case <-ctx.Done():
 		return errSilent
 	}
@@ -288,7 +286,8 @@ func (p *publisher) confirm(ctx context.Context, future jetstream.PubAckFuture, 
 		return fmt.Errorf("no stream answers for the subject %q; check that it exists and has a leader",
 			future.Msg().Subject)
 	case hasCode(err, codeStoreFailed):
-		return fmt.Errorf("the stream takes no more messages: %s; consume them, or raise its limits", answer.Description)
+		return fmt.Errorf("the stream takes no more messages: %s; consume them, or raise its limits",
+			answer.Description)
 	case hasCode(err, codeSealed):
 		return operator.Permanent(errors.New("the stream is sealed; write to another"))
 	case hasCode(err, refusalCodes...):

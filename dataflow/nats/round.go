@@ -8,17 +8,15 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/changes"
 )
 
-// A round follows the one before after roundPause, or after pausePerRound times its duration if that is longer.
-var roundPause = 30 * time.Second
-
-const pausePerRound = 100
+// pauseAfter returns the time between a round that has taken some time and the next. Tests replace it.
+var pauseAfter = func(round time.Duration) time.Duration { return min(max(100*round, 30*time.Second), time.Hour) }
 
 // A tableReader reads a bucket in rounds, and follows it in between.
 //
-// A bucket does not tell which of its messages it has removed, and the source does not know the table's keys. So a round
-// reads the bucket from its start. Messages before the position only show that their keys exist, and the others are
-// changes as always. Then the round sweeps the rows that it has not seen; see [changes.Mark]. The first round of a new
-// table has nothing to sweep. A reader begins with a round, so a checkpoint needs no progress of one.
+// A bucket does not tell which of its messages it has removed, and the source does not know the table's keys. So a
+// round reads the bucket from its start. Messages before the position only show that their keys exist, and the others
+// are changes as always. Then the round sweeps the rows that it has not seen; see [changes.Mark]. The first round of a
+// new table has nothing to sweep. A reader begins with a round, so a checkpoint needs no progress of one.
 //
 // A key that is written during a round leaves a gap, and moves to the end. So each gap moves the goal to the end that
 // the bucket has afterwards. At the goal, the round has seen each key that existed when the goal was set.
@@ -127,6 +125,6 @@ func (t *tableReader) finishRound(in intake, add func(entry) error) error {
 		}
 	}
 	t.phase, t.mark, t.isReady = following, changes.Mark{}, true
-	t.due = time.Now().Add(max(roundPause, pausePerRound*time.Since(t.began)))
+	t.due = time.Now().Add(pauseAfter(time.Since(t.began)))
 	return nil
 }

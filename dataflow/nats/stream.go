@@ -51,7 +51,13 @@ func (s Stream) lookUp(ctx context.Context, c *conn) (jetstream.Stream, error) {
 		return nil, operator.Permanent(fmt.Errorf("%s does not exist; create it, or check its name, the account and "+
 			"the domain", s.title()))
 	}
-	return handle, err
+	if err != nil {
+		return nil, err
+	}
+	if info := handle.CachedInfo(); info.Config.Replicas > 1 && info.Cluster != nil && info.Cluster.Leader == "" {
+		return nil, errors.New("the stream has no leader; start a majority of its servers") // a replica may be behind
+	}
+	return handle, nil
 }
 
 // checkConfig returns an error if the stream cannot be read by sequence.
@@ -94,7 +100,7 @@ func storageWarnings(c *jetstream.StreamConfig) []operator.Trouble {
 		}}
 	case c.PersistMode == jetstream.AsyncPersistMode:
 		return []operator.Trouble{{
-			What:   fmt.Sprintf("the stream %s confirms messages before it writes them, and loses some in a crash", c.Name),
+			What:   fmt.Sprintf("the stream %s confirms unwritten messages, and loses them in a crash", c.Name),
 			Remedy: "use a stream with the default persist mode",
 		}}
 	}
