@@ -68,9 +68,10 @@ func (s Stream) Subscribe(ctx context.Context, sub queue.Subscription) (_ queue.
 func (c *consumer) join(ctx context.Context, isResumed bool) error {
 	key := c.stream.key
 	// Entries that have left the stream before the group exists are no loss.
-	before, err := c.calling.XInfoStream(ctx, key).Result()
-	if goredis.HasErrorPrefix(err, "no such key") {
-		before, err = &goredis.XInfoStream{}, nil
+	before := &goredis.XInfoStream{}
+	exists, err := c.calling.Exists(ctx, key).Result()
+	if exists > 0 {
+		before, err = c.calling.XInfoStream(ctx, key).Result()
 	}
 	if err != nil {
 		return err

@@ -87,17 +87,19 @@ func (s Stream) Release(ctx context.Context, name string) error {
 		return nil
 	}
 	return s.server.visit(ctx, func(c *connection) error {
-		err := c.XGroupDestroy(ctx, s.key, name).Err()
-		if hasCode(err, "The XGROUP subcommand requires the key to") { // the server has no code for it
-			return nil
+		if kind, err := c.Type(ctx, s.key).Result(); kind != "stream" {
+			return err
 		}
-		return err
+		return c.XGroupDestroy(ctx, s.key, name).Err()
 	})
 }
 
-// Reserved names the group.
+// Reserved names the source's own group, or nothing if it has none.
 func (s Stream) Reserved(name string) string {
-	return fmt.Sprintf("the consumer group of %v, which XGROUP DESTROY %q %q deletes", s, s.key, cmp.Or(s.group, name))
+	if s.group != "" {
+		return ""
+	}
+	return fmt.Sprintf("the consumer group of %v, which XGROUP DESTROY %q %q deletes", s, s.key, name)
 }
 
 // Connect connects a publisher.

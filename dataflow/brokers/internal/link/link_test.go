@@ -1,0 +1,39 @@
+package link
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/flyball-stream/flyball/dataflow/operator"
+)
+
+var scheme = Scheme{Name: "amqp", Port: "5672", TLSPort: "5671"}
+
+func TestString(t *testing.T) {
+	for _, c := range []struct{ url, ca, want string }{
+		{"amqp://host", "", "host:5672"},
+		{"amqps://host/", "", "host:5671"},
+		{"amqp://host", "ca.pem", "host:5671"},
+		{"amqp://user@[::1]:7/a%40b", "", "[::1]:7/a@b"},
+		{"amqp://host/%2F", "", "host:5672/"},
+	} {
+		if got := (Server{Scheme: scheme, URL: c.url, CA: c.ca}).String(); got != c.want {
+			t.Errorf("%s is at %s, want %s", c.url, got, c.want)
+		}
+	}
+}
+
+func TestBadURLsAreRefusedAndNotShown(t *testing.T) {
+	for _, url := range []string{
+		"", "host:5672", "http://host", "amqp://", "amqp://a,b", "amqp://user:hush@host", "amqp://:hush@host",
+		"amqp://user:hush%@host", "amqp://user:1/hush@host", "amqp://user:1#hush@host", "amqp://host?password=hush",
+	} {
+		s := Server{Scheme: scheme, URL: url}
+		if _, err := s.parse(); err == nil {
+			t.Fatalf("%q is accepted", url)
+		}
+		if _, err := s.Dial(t.Context()); !operator.IsPermanent(err) || strings.Contains(err.Error()+s.String(), "hush") {
+			t.Errorf("%q is shown as %v, with the error %v", url, s, err)
+		}
+	}
+}
