@@ -86,7 +86,7 @@ run_rabbitmq() {
 }
 
 run_mosquitto() {
-	configure mosquitto.conf "max_queued_messages 0" "persistence true" "persistence_location $PWD/" <<-CONF
+	configure mosquitto.conf "max_queued_messages 10000000" "persistence true" "persistence_location $PWD/" <<-CONF
 		user $(id -un)
 		listener $1 127.0.0.1
 		allow_anonymous true

@@ -207,7 +207,7 @@ func (c *consumer) watchDrops(ctx context.Context) {
 			if n, _ := strconv.ParseUint(string(m.Payload), 10, 64); n > 0 {
 				c.troubles.Renew(c.site, "drops",
 					fmt.Sprintf("the broker at %v has dropped messages for this or another client", c.topics.server.link()),
-					"set max_queued_messages 0 in its configuration, and restart it")
+					"raise its max_queued_messages above any backlog, and restart it to reset its count")
 			}
 		}
 	}

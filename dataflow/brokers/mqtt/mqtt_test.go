@@ -202,7 +202,7 @@ func TestSessionsEnd(t *testing.T) {
 	from := f.server.Topics(f.Name)
 	first := f.Subscribe(from)
 	second := drivertest.New(t).Subscribe(from)
-	t.Log(first.Failure())
+	drivertest.WantError(t, first.Failure(), "a client ID of its own")
 	second.Leave()
 
 	drivertest.Must(t, from.Release(t.Context(), "other"))
@@ -236,6 +236,16 @@ func TestRefusals(t *testing.T) {
 	drivertest.Must(t, f.Connect(f.to).Publish(t.Context(), messages))
 }
 
+func TestRefusalWithoutALimitOfQueues(t *testing.T) {
+	f, _ := private(t, "max_queued_messages 0", "message_size_limit 3000")
+	messages := drivertest.Messages(drivertest.Numbers(10, 30)...)
+	messages[5].Body = make([]byte, 4000)
+	err := f.Connect(f.to).Publish(t.Context(), messages) // Mosquitto 2.0 disconnects
+	if !messages[4].IsConfirmed || messages[5].Refusal == nil {
+		t.Errorf("got %v; want a confirmation and a refusal before it", err)
+	}
+}
+
 func TestDefaultsLoseMessages(t *testing.T) {
 	t.Parallel()
 	server := broker.StartWithDefaults(t, broker.Mosquitto, "sys_interval 1")
@@ -247,7 +257,7 @@ func TestDefaultsLoseMessages(t *testing.T) {
 	c.Ack(1000)
 	f.publish(f.Name, "later")
 	c.Want("later")
-	f.AwaitTrouble("max_queued_messages 0")
+	f.AwaitTrouble("raise its max_queued_messages")
 
 	server.Stop()
 	server.Start()

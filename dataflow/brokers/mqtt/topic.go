@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/eclipse/paho.golang/packets"
@@ -48,7 +49,7 @@ func (t Topic) Connect(ctx context.Context, site operator.Site) (queue.Publisher
 	if err != nil {
 		return nil, err
 	}
-	p := &publisher{connection: c, topic: t.name, site: site, window: 1000, maxSize: 1 << 28}
+	p := &publisher{connection: c, topic: t.name, site: site, window: 1000, maxSize: 1 << 28, fits: -1}
 	if n := c.granted.Properties.ReceiveMaximum; n != nil {
 		p.window = max(1, min(p.window, int(*n)))
 	}
@@ -64,11 +65,28 @@ type publisher struct {
 	site    operator.Site
 	window  int   // the most unconfirmed messages
 	maxSize int64 // of a packet
+	fits    int   // the size of the largest body that the broker has taken, or -1
 	lastID  uint16
 }
 
-// Publish keeps the broker's window full.
+// Publish sends a message alone if it is the largest so far. Mosquitto may disconnect after a refusal, and then loses
+// its answers if further messages are on their way.
 func (p *publisher) Publish(ctx context.Context, messages []queue.Outgoing) error {
+	for len(messages) > 0 {
+		n := len(messages)
+		if i := slices.IndexFunc(messages, func(m queue.Outgoing) bool { return len(m.Body) > p.fits }); i >= 0 {
+			n = max(1, i)
+		}
+		if err := p.pipeline(ctx, messages[:n]); err != nil {
+			return err
+		}
+		messages = messages[n:]
+	}
+	return nil
+}
+
+// pipeline keeps the broker's window full until all messages have an answer.
+func (p *publisher) pipeline(ctx context.Context, messages []queue.Outgoing) error {
 	unconfirmed := map[uint16]*queue.Outgoing{}
 	for len(messages) > 0 || len(unconfirmed) > 0 {
 		var batch []packets.Packet
@@ -108,6 +126,9 @@ func (p *publisher) confirm(ctx context.Context, unconfirmed map[uint16]*queue.O
 	}
 	m := unconfirmed[a.PacketID]
 	delete(unconfirmed, a.PacketID)
+	if a.ReasonCode < packets.PubackUnspecifiedError {
+		m.IsConfirmed, p.fits = true, max(p.fits, len(m.Body))
+	}
 	switch a.ReasonCode {
 	case packets.PubackSuccess:
 	case packets.PubackNoMatchingSubscribers:

@@ -146,24 +146,21 @@ func (p *publisher) publish(ctx context.Context, messages []queue.Outgoing) erro
 // send publishes messages and waits for all answers. It returns the indexes of those that a queue has rejected.
 func (p *publisher) send(messages []queue.Outgoing) (rejected []int, err error) {
 	confirms := make([]*amqp.DeferredConfirmation, len(messages))
-	for i := range messages {
+	for i := 0; i < len(messages) && err == nil; i++ {
 		m := &messages[i]
 		if m.Refusal = p.check(m); m.Refusal != nil {
 			continue
 		}
 		key := cmp.Or(m.Topic, p.exchange.key)
 		confirms[i], err = p.channel.PublishWithDeferredConfirm(p.exchange.name, key, true, false, publishingOf(m))
-		if err != nil {
-			return nil, p.cause(err)
-		}
 	}
 	for i, confirm := range confirms {
 		switch {
 		case confirm == nil:
 		case confirm.Wait():
-			p.fits = max(p.fits, len(messages[i].Body))
+			messages[i].IsConfirmed, p.fits = true, max(p.fits, len(messages[i].Body))
 		case p.channel.IsClosed():
-			return nil, p.cause(amqp.ErrClosed)
+			err = amqp.ErrClosed
 		default:
 			rejected = append(rejected, i)
 		}
@@ -171,9 +168,13 @@ func (p *publisher) send(messages []queue.Outgoing) (rejected []int, err error) 
 	for len(p.returns) > 0 { // a return comes before its confirmation
 		r := <-p.returns
 		if i := slices.IndexFunc(messages, func(m queue.Outgoing) bool { return m.ID == r.MessageId }); i >= 0 {
+			messages[i].IsConfirmed = false
 			messages[i].Refusal = fmt.Errorf("no queue is bound for the routing key %q; bind one, or give the "+
 				"exchange an alternate-exchange", r.RoutingKey)
 		}
+	}
+	if err != nil {
+		return nil, p.cause(err)
 	}
 	return rejected, nil
 }

@@ -265,7 +265,7 @@ func TestBlockedPublisher(t *testing.T) {
 
 func TestConsumerTimeout(t *testing.T) {
 	long.Only(t)
-	server := broker.Start(t, broker.RabbitMQ, "consumer_timeout = 1000", "channel_tick_interval = 500")
+	server := broker.Start(t, broker.RabbitMQ, "consumer_timeout = 1000") // it checks once a minute
 	f := newFixture(t, server.Address, nil)
 	f.Publish(f.to, drivertest.Messages("a"))
 	drivertest.WantError(t, f.Subscribe(f.from).Failure(), "consumer_timeout")

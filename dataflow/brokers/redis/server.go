@@ -15,7 +15,6 @@ import (
 	"net"
 	"strconv"
 	"strings"
-	"sync/atomic"
 
 	goredis "github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
@@ -61,15 +60,10 @@ func (s Server) connect(ctx context.Context) (*connection, error) {
 		socket.Close()
 		return nil, operator.Permanent(errors.New("want the number of a database as the path of the URL"))
 	}
-	var isUsed atomic.Bool
 	client := goredis.NewClient(&goredis.Options{
 		Addr: socket.RemoteAddr().String(), Username: socket.User, Password: socket.Password, DB: int(database),
-		Dialer: func(context.Context, string, string) (net.Conn, error) {
-			if isUsed.Swap(true) {
-				return nil, net.ErrClosed
-			}
-			return socket, nil
-		},
+		// The client closes the socket before it dials again. It would print an error of the dialer.
+		Dialer:   func(context.Context, string, string) (net.Conn, error) { return socket, nil },
 		Protocol: 2, PoolSize: 1, MaxRetries: -1, DialerRetries: 1, ConnMaxIdleTime: -1,
 		ReadTimeout: -1, WriteTimeout: -1, DisableIdentity: true,
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},

@@ -132,16 +132,15 @@ func (p publisher) Publish(ctx context.Context, messages []queue.Outgoing) error
 				}
 			}
 		})
-		if !hasCode(err, "WRONGTYPE") {
-			return err
-		}
 		for i, command := range added {
 			switch {
 			case command == nil:
+			case command.Val() != "":
+				messages[i].IsConfirmed = true
 			case hasCode(command.Err(), "WRONGTYPE"):
 				messages[i].Refusal = errNoStream(cmp.Or(messages[i].Topic, p.stream.key))
-			case command.Err() != nil:
-				return command.Err()
+			default:
+				return cmp.Or(err, errors.New("the server has given no ID to an entry"))
 			}
 		}
 		return nil

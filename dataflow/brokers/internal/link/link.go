@@ -5,17 +5,16 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remote"
 	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
@@ -91,7 +90,7 @@ func (s Server) Dial(ctx context.Context) (*Conn, error) {
 	if err != nil {
 		return nil, operator.Denied(fmt.Errorf("read the password: %w", err))
 	}
-	config, err := s.configureTLS(p.host)
+	config, err := remote.TLS{CA: s.CA, Cert: s.Cert, Key: s.Key}.Config()
 	if err != nil {
 		return nil, operator.Denied(err)
 	}
@@ -101,6 +100,7 @@ func (s Server) Dial(ctx context.Context) (*Conn, error) {
 	}
 	c := &Conn{Conn: socket, User: p.user, Password: password, Path: p.path, socket: socket}
 	if p.isTLS {
+		config.ServerName = p.host
 		secure := tls.Client(socket, config)
 		if err := secure.HandshakeContext(ctx); err != nil {
 			socket.Close()
@@ -109,28 +109,6 @@ func (s Server) Dial(ctx context.Context) (*Conn, error) {
 		c.Conn = secure
 	}
 	return c, nil
-}
-
-func (s Server) configureTLS(host string) (*tls.Config, error) {
-	config := &tls.Config{ServerName: host}
-	if s.CA != "" {
-		text, err := os.ReadFile(s.CA)
-		if err != nil {
-			return nil, fmt.Errorf("read the parameter ca: %w", err)
-		}
-		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("the parameter ca: %s has no certificate in PEM", s.CA)
-		}
-	}
-	if s.Cert != "" || s.Key != "" {
-		pair, err := tls.LoadX509KeyPair(s.Cert, cmp.Or(s.Key, s.Cert))
-		if err != nil {
-			return nil, fmt.Errorf("read the parameters cert and key: %w", err)
-		}
-		config.Certificates = []tls.Certificate{pair}
-	}
-	return config, nil
 }
 
 // explainTLS returns nil unless one side has refused the other's certificate.
