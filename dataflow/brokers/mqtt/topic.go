@@ -93,7 +93,8 @@ func (p *publisher) pipeline(ctx context.Context, messages []queue.Outgoing) err
 		for ; len(messages) > 0 && len(unconfirmed) < p.window; messages = messages[1:] {
 			m := &messages[0]
 			packet, err := p.packetOf(m)
-			if m.Refusal = err; err != nil {
+			if err != nil {
+				m.Refusal = err
 				continue
 			}
 			for packet.PacketID == 0 || unconfirmed[packet.PacketID] != nil {

@@ -124,7 +124,8 @@ func TestIntruderOnAQuorumQueue(t *testing.T) {
 func TestMistakes(t *testing.T) {
 	f := shared(t, amqp.Table{"x-queue-type": "stream"})
 	err := f.Probe(f.from)
-	if drivertest.WantError(t, err, "it is a stream"); !operator.IsPermanent(err) {
+	drivertest.WantError(t, err, "it is a stream")
+	if !operator.IsPermanent(err) {
 		t.Error("the error is not permanent")
 	}
 	drivertest.WantError(t, f.Probe(f.server.Queue("missing")), "declare it")

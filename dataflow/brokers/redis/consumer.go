@@ -280,7 +280,8 @@ func (c *consumer) claim(ctx context.Context, limit int) ([]goredis.XMessage, er
 	}
 	var ids []string
 	for _, p := range idle {
-		if c.claimAfter = p.ID; !c.holds(p.ID) && !isBefore(c.last, p.ID) {
+		c.claimAfter = p.ID
+		if !c.holds(p.ID) && !isBefore(c.last, p.ID) {
 			ids = append(ids, p.ID)
 		}
 	}
