@@ -16,6 +16,7 @@ import (
 	"github.com/eclipse/paho.golang/packets"
 
 	"github.com/flyball-stream/flyball/dataflow/brokers/internal/drivertest"
+	"github.com/flyball-stream/flyball/dataflow/brokers/internal/link"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/test/kit/authority"
 	"github.com/flyball-stream/flyball/test/kit/broker"
@@ -23,6 +24,8 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/port"
 	"github.com/flyball-stream/flyball/test/kit/wait"
 )
+
+func init() { link.Patience = time.Minute }
 
 // A fixture is a step with a topic of its own.
 type fixture struct {

@@ -18,12 +18,13 @@ func TestOverlap(t *testing.T) {
 		return all
 	}
 	topics := paths(4, "a", "b", "")
+	wildcards := strings.NewReplacer("+", "[^/]*", "/#", "(/.*)?", "#", ".*")
 	matches := map[string]map[string]bool{}
 	for _, filter := range paths(3, "a", "b", "", "+", "#") {
 		if !isFilter(filter) {
 			continue
 		}
-		pattern := regexp.MustCompile("^" + strings.NewReplacer("+", "[^/]*", "/#", "(/.*)?", "#", ".*").Replace(filter) + "$")
+		pattern := regexp.MustCompile("^" + wildcards.Replace(filter) + "$")
 		matches[filter] = map[string]bool{}
 		for _, topic := range topics {
 			if pattern.MatchString(topic) {

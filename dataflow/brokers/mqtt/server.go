@@ -77,9 +77,11 @@ func (s Server) connect(ctx context.Context, request *packets.Connect) (*connect
 
 func (c *connection) greet(request *packets.Connect) error {
 	_, err := request.WriteTo(c.out)
-	err = cmp.Or(err, c.out.Flush())
-	head, readErr := c.in.Peek(4) // also after an error, since it may find the alert of TLS
-	if err = cmp.Or(readErr, err); err != nil {
+	if err := cmp.Or(err, c.out.Flush()); err != nil {
+		return err
+	}
+	head, err := c.in.Peek(4)
+	if err != nil {
 		return fmt.Errorf("begin MQTT 5, which the port may not have, or only with TLS: %w", err)
 	}
 	if head[0] != packets.CONNACK<<4 {

@@ -107,7 +107,8 @@ func TestWithRedisCLI(t *testing.T) {
 	d := f.Subscribe(stream).Take(1)[0]
 	var got map[string]string
 	drivertest.Must(t, json.Unmarshal(d.Body, &got))
-	if !maps.Equal(got, map[string]string{"id": "7", "note": "é \"\\\n"}) || d.ID != "1234-5" || d.Time.UnixMilli() != 1234 {
+	want := map[string]string{"id": "7", "note": "é \"\\\n"}
+	if !maps.Equal(got, want) || d.ID != "1234-5" || d.Time.UnixMilli() != 1234 {
 		t.Errorf("got %+v with the body %s", d, d.Body)
 	}
 	f.WantCount("flat_entries", 1)
@@ -330,6 +331,22 @@ func TestCluster(t *testing.T) {
 	messages := drivertest.Messages("b", "c")
 	messages[0].Topic, messages[1].Topic = "one", "two"
 	drivertest.WantError(t, f.Connect(f.stream).Publish(t.Context(), messages), "Redis Cluster")
+}
+
+func TestSentinel(t *testing.T) {
+	t.Parallel()
+	address := port.Reserve(t)
+	host, number, _ := net.SplitHostPort(address)
+	file, _ := drivertest.Secret(t, fmt.Sprintf("bind %s\nport %s\n", host, number))
+	program := broker.Program(t, broker.Redis, "redis-server")
+	cmd := exec.CommandContext(t.Context(), program, string(file[1:]), "--sentinel")
+	drivertest.Must(t, cmd.Start())
+	t.Cleanup(func() { cmd.Wait() })
+	f := newFixture(t, address)
+	drivertest.Must(t, wait.Until(nil, func() (bool, any) {
+		err := f.Probe(f.stream)
+		return err != nil && strings.Contains(err.Error(), "is a Sentinel"), err
+	}))
 }
 
 func TestLogin(t *testing.T) {

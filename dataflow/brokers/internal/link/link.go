@@ -77,6 +77,7 @@ type Conn struct {
 	Path           string // of the URL, without its first slash
 
 	socket  net.Conn
+	hasRead atomic.Bool
 	readErr atomic.Pointer[error] // the first
 }
 
@@ -130,6 +131,17 @@ func (c *Conn) Read(b []byte) (int, error) {
 	if err != nil {
 		first := err
 		c.readErr.CompareAndSwap(nil, &first)
+	} else {
+		c.hasRead.Store(true)
+	}
+	return n, err
+}
+
+// Write looks for the alert with which a server may have hung up before its first answer.
+func (c *Conn) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	if err != nil && !c.hasRead.Load() {
+		_, _ = c.Read(make([]byte, 1))
 	}
 	return n, err
 }
@@ -162,10 +174,13 @@ func (c *Conn) Do(ctx context.Context, f func() error) error {
 	return nil
 }
 
-// Leave calls goodbye with little patience, and closes the connection.
+// Patience is how long [Conn.Leave] waits for a server. Tests may change it.
+var Patience = 2 * time.Second
+
+// Leave calls goodbye, and closes the connection.
 func (c *Conn) Leave(goodbye func() error) error {
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
 	return c.Do(ctx, goodbye)
 }
