@@ -25,8 +25,6 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/wait"
 )
 
-func init() { link.Patience = time.Minute }
-
 // A fixture is a step with a topic of its own.
 type fixture struct {
 	*drivertest.Step
@@ -92,7 +90,9 @@ func TestRoundTrip(t *testing.T) {
 
 // The broker answers acknowledgements with more messages than the connection buffers.
 func TestAcknowledgeBehindABacklog(t *testing.T) {
-	f := shared(t)
+	defer func(d time.Duration) { link.Patience = d }(link.Patience)
+	link.Patience = time.Minute // for a busy machine
+	f := newFixture(t, broker.Shared(t, broker.Mosquitto))
 	f.Window = 1000
 	f.Subscribe(f.from).Leave()
 	f.publish(f.Name, drivertest.Numbers(0, 4000)...)
