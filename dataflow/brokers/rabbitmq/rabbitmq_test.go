@@ -225,6 +225,21 @@ func TestDefaultDeliveryLimitLosesMessages(t *testing.T) {
 	}
 }
 
+func TestRepeatsComeBeforeTheBacklogWithoutADeliveryLimit(t *testing.T) {
+	f := shared(t, amqp.Table{"x-queue-type": "quorum", "x-delivery-limit": -1})
+	f.Window = 100
+	f.Publish(f.to, drivertest.Messages(drivertest.Numbers(0, 1000)...))
+	for i := range 6 {
+		c := f.Subscribe(f.from)
+		c.Want(drivertest.Numbers(30*i, 30*i+100)...)
+		c.Ack(30)
+		if i%2 == 0 {
+			c.Consumer.(*consumer).socket.Close() // as in a crash
+		}
+		c.Leave()
+	}
+}
+
 func TestRestartLosesTransientMessages(t *testing.T) {
 	long.Only(t)
 	server := broker.StartWithDefaults(t, broker.RabbitMQ)
