@@ -5,17 +5,16 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remote"
 	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
@@ -78,6 +77,7 @@ type Conn struct {
 	Path           string // of the URL, without its first slash
 
 	socket  net.Conn
+	hasRead atomic.Bool
 	readErr atomic.Pointer[error] // the first
 }
 
@@ -91,7 +91,7 @@ func (s Server) Dial(ctx context.Context) (*Conn, error) {
 	if err != nil {
 		return nil, operator.Denied(fmt.Errorf("read the password: %w", err))
 	}
-	config, err := s.configureTLS(p.host)
+	config, err := remote.TLS{CA: s.CA, Cert: s.Cert, Key: s.Key}.Config()
 	if err != nil {
 		return nil, operator.Denied(err)
 	}
@@ -101,6 +101,7 @@ func (s Server) Dial(ctx context.Context) (*Conn, error) {
 	}
 	c := &Conn{Conn: socket, User: p.user, Password: password, Path: p.path, socket: socket}
 	if p.isTLS {
+		config.ServerName = p.host
 		secure := tls.Client(socket, config)
 		if err := secure.HandshakeContext(ctx); err != nil {
 			socket.Close()
@@ -109,28 +110,6 @@ func (s Server) Dial(ctx context.Context) (*Conn, error) {
 		c.Conn = secure
 	}
 	return c, nil
-}
-
-func (s Server) configureTLS(host string) (*tls.Config, error) {
-	config := &tls.Config{ServerName: host}
-	if s.CA != "" {
-		text, err := os.ReadFile(s.CA)
-		if err != nil {
-			return nil, fmt.Errorf("read the parameter ca: %w", err)
-		}
-		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("the parameter ca: %s has no certificate in PEM", s.CA)
-		}
-	}
-	if s.Cert != "" || s.Key != "" {
-		pair, err := tls.LoadX509KeyPair(s.Cert, cmp.Or(s.Key, s.Cert))
-		if err != nil {
-			return nil, fmt.Errorf("read the parameters cert and key: %w", err)
-		}
-		config.Certificates = []tls.Certificate{pair}
-	}
-	return config, nil
 }
 
 // explainTLS returns nil unless one side has refused the other's certificate.
@@ -152,6 +131,17 @@ func (c *Conn) Read(b []byte) (int, error) {
 	if err != nil {
 		first := err
 		c.readErr.CompareAndSwap(nil, &first)
+	} else {
+		c.hasRead.Store(true)
+	}
+	return n, err
+}
+
+// Write looks for the alert with which a server may have hung up before its first answer.
+func (c *Conn) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	if err != nil && !c.hasRead.Load() {
+		_, _ = c.Read(make([]byte, 1))
 	}
 	return n, err
 }
@@ -184,10 +174,13 @@ func (c *Conn) Do(ctx context.Context, f func() error) error {
 	return nil
 }
 
-// Leave calls goodbye with little patience, and closes the connection.
+// Patience is how long [Conn.Leave] waits for a server. Tests may change it.
+var Patience = 2 * time.Second
+
+// Leave calls goodbye, and closes the connection.
 func (c *Conn) Leave(goodbye func() error) error {
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
 	return c.Do(ctx, goodbye)
 }
