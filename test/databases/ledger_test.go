@@ -1,0 +1,282 @@
+//go:build linux
+
+package databases
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/file"
+	"github.com/flyball-stream/flyball/dataflow/sqldb"
+	"github.com/flyball-stream/flyball/test/kit/proxy"
+)
+
+const (
+	itemsTable = "CREATE TABLE items (id BIGINT, name VARCHAR(9))"
+	keptTable  = "CREATE TABLE kept (id BIGINT PRIMARY KEY, name VARCHAR(9))"
+	allItems   = "SELECT * FROM items"
+	allKept    = "SELECT * FROM kept"
+)
+
+func appending(in *feed[item], db sqldb.Database) func(*dataflow.Graph) {
+	return func(g *dataflow.Graph) { sqldb.Write(in.read(g), "out", db.Table("items")) }
+}
+
+func keeping(in *feed[change[int, string]], to sqldb.Target, opts ...dataflow.Option) func(*dataflow.Graph) {
+	return func(g *dataflow.Graph) { sqldb.WriteTable(tableOf(in.read(g)), "out", to, opts...) }
+}
+
+func (d *database) committed() uint64 {
+	text, err := d.rows("SELECT checkpoint FROM flyball_ledger")
+	must(d.t, err)
+	n, err := strconv.ParseUint(text, 10, 64)
+	must(d.t, err)
+	return n
+}
+
+// backUp copies a table and the ledger, and returns the function that restores them.
+func (d *database) backUp(table string) (restore func()) {
+	d.exec("CREATE TABLE copy1 AS SELECT * FROM "+table, "CREATE TABLE copy2 AS SELECT * FROM flyball_ledger")
+	return func() {
+		d.exec("DELETE FROM "+table, "INSERT INTO "+table+" SELECT * FROM copy1",
+			"DELETE FROM flyball_ledger", "INSERT INTO flyball_ledger SELECT * FROM copy2")
+	}
+}
+
+func testRewind(t *testing.T, d *database) {
+	d.exec(itemsTable)
+	in, cfg := &feed[item]{records: []item{{1, "a"}}}, newState(t)
+	j := start(t, cfg, appending(in, d.Database)).await(d, allItems, "1|a")
+	cfg.From = d.committed()
+	in.add(item{2, "b"})
+	j.await(d, allItems, "1|a 2|b").stop()
+
+	d.mend(start(t, cfg, appending(in, d.Database)).wait())
+	start(t, cfg, appending(in, d.Database)).await(d, allItems, "1|a 2|b 2|b")
+	d.want("SELECT count(*) FROM flyball_ledger", "1")
+}
+
+func testRestore(t *testing.T, d *database) {
+	d.exec(itemsTable)
+	in, cfg := &feed[item]{records: []item{{1, "a"}}}, newState(t)
+	flow := appending(in, d.Database)
+	j := start(t, cfg, flow).await(d, allItems, "1|a")
+	restore, backedUp := d.backUp("items"), d.committed()
+	in.add(item{2, "b"})
+	j.await(d, allItems, "1|a 2|b")
+	restore()
+	in.add(item{3, "c"})
+	wantError(t, j.wait(), fmt.Sprint("-from ", backedUp))
+	wantError(t, start(t, cfg, flow).wait(), "restored from a backup")
+
+	back := cfg
+	back.From = backedUp
+	j = start(t, back, flow).await(d, allItems, "1|a 2|b 3|c")
+	in.add(item{4, "d"})
+	j.await(d, allItems, "1|a 2|b 3|c 4|d").stop()
+
+	restore()
+	d.mend(start(t, cfg, flow).wait())
+	in.add(item{5, "e"})
+	start(t, cfg, flow).await(d, "SELECT * FROM items WHERE id <> 4", "1|a 5|e")
+}
+
+func testRefill(t *testing.T, d *database) {
+	d.exec(keptTable, "INSERT INTO kept VALUES (9, 'other')")
+	in, cfg, to := new(feed[change[int, string]]), newState(t), d.Table("kept")
+	in.add(set(1, "a"), set(2, "b"))
+	j := start(t, cfg, keeping(in, to)).await(d, allKept, "1|a 2|b 9|other")
+	restore, backedUp := d.backUp("kept"), d.committed()
+	in.add(del[string](1), set(3, "c"))
+	j.await(d, allKept, "2|b 3|c 9|other")
+	in.add(set(4, "d"))
+	j.await(d, allKept, "2|b 3|c 4|d 9|other").stop()
+
+	restore()
+	wantError(t, start(t, cfg, keeping(in, to)).wait(), "sqldb.DeleteOthers")
+	to.Others = sqldb.DeleteOthers
+	j = start(t, cfg, keeping(in, to)).await(d, allKept, "2|b 3|c 4|d")
+	restore() // while the flow runs
+	in.add(set(5, "e"))
+	j.await(d, allKept, "2|b 3|c 4|d 5|e").stop()
+
+	back := cfg
+	back.From, in.records = backedUp, in.records[:2]
+	start(t, back, keeping(in, to)).await(d, allKept, "1|a 2|b").stop()
+
+	d.exec("UPDATE kept SET name = 'changed'", "CREATE TABLE second (id BIGINT PRIMARY KEY, name TEXT)")
+	start(t, cfg, keeping(in, to, dataflow.Version(2))).await(d, allKept, "1|a 2|b").stop()
+	to.Table = "second"
+	start(t, cfg, keeping(in, to, dataflow.Version(2))).await(d, "SELECT * FROM second", "1|a 2|b")
+}
+
+func testDropped(t *testing.T, d *database) {
+	in, cfg := new(feed[change[int, string]]), newState(t)
+	to := sqldb.Target{Database: d.Database, Table: "kept", Others: sqldb.DeleteOthers, Create: true}
+	in.add(set(1, "a"))
+	j := start(t, cfg, keeping(in, to)).await(d, allKept, "1|a")
+	in.add(set(2, "b"))
+	j.await(d, allKept, "1|a 2|b").stop()
+	d.exec("DROP TABLE kept")
+	start(t, cfg, keeping(in, to)).await(d, allKept, "1|a 2|b")
+}
+
+// testLoad checks that readers see the old rows or all new ones, although a load and a fill take many commits.
+func testLoad(t *testing.T, d *database) {
+	const n = 20_000
+	d.exec(keptTable, "INSERT INTO kept VALUES (-1, 'other')")
+	var text bytes.Buffer
+	text.WriteString("id,name\n")
+	for i := range n {
+		fmt.Fprintf(&text, "%d,a\n", i)
+	}
+	path, cfg := filepath.Join(t.TempDir(), "items.csv"), newState(t)
+	must(t, os.WriteFile(path, text.Bytes(), 0o600))
+	cfg.CheckpointInterval /= 50
+	for version := range 2 {
+		j := start(t, cfg, func(g *dataflow.Graph) {
+			keyed := dataflow.KeyBy(file.ReadCSV(g, "in", path, file.Follow[item]()), "by-id",
+				func(i item) int64 { return i.ID })
+			names := dataflow.Upsert(keyed, "names", func(i item) (string, bool) { return i.Name, true })
+			to := sqldb.Target{Database: d.Database, Table: "kept", Others: sqldb.DeleteOthers}
+			sqldb.WriteTable(names, "out", to, dataflow.Version(version+1))
+		})
+		j.until(func() (bool, any) {
+			got, err := d.rows("SELECT count(*), min(id) FROM kept")
+			if got != "1|-1" && got != fmt.Sprint(n, "|0") {
+				t.Fatalf("a reader sees %s, %v", got, err)
+			}
+			return got != "1|-1", got
+		}).stop()
+		d.exec("DELETE FROM kept", "INSERT INTO kept VALUES (-1, 'other')")
+	}
+}
+
+func testSecondState(t *testing.T, d *database) {
+	d.exec(itemsTable)
+	flow := appending(&feed[item]{records: []item{{1, "a"}}}, d.Database)
+	first := start(t, newState(t), flow).await(d, allItems, "1|a")
+	second, named := newState(t), newState(t)
+	wantError(t, start(t, second, flow).wait(), "with another state")
+	wantError(t, start(t, second, flow).wait(), "with another state")
+	named.Identity.Name = "other"
+	start(t, named, flow).await(d, allItems, "1|a 1|a")
+	first.stop()
+	start(t, second, flow).await(d, allItems, "1|a 1|a 1|a")
+}
+
+func testForeignKeys(t *testing.T, d *database) {
+	d.exec(keptTable, "CREATE TABLE parts (id BIGINT PRIMARY KEY, whole BIGINT, FOREIGN KEY (whole) REFERENCES kept (id))")
+	d.DSN += d.either("", "?_pragma=foreign_keys(1)")
+	in, to := new(feed[change[int, string]]), d.Table("kept")
+	flow := func(g *dataflow.Graph) {
+		wholes := tableOf(in.read(g))
+		sqldb.WriteTable(wholes, "out", to)
+		sqldb.WriteTable(dataflow.MapRows(wholes, "part", func(id int, _ string) (int, bool) { return id, true }),
+			"parts", d.Table("parts"))
+	}
+	in.add(set(1, "a"), set(2, "b"))
+	j := start(t, newState(t), flow).await(d, "SELECT * FROM parts", "1|1 2|2")
+	in.add(del[string](1), set(3, "c"))
+	j.await(d, "SELECT * FROM parts", "2|2 3|3").stop()
+	to.Others = sqldb.DeleteOthers
+	wantError(t, start(t, newState(t), flow).wait(), "a foreign key of parts")
+}
+
+func testLock(t *testing.T, d *database) {
+	d.exec(keptTable)
+	in := new(feed[change[int, string]])
+	in.add(set(1, "a"))
+	j := start(t, newState(t), keeping(in, d.Table("kept"))).await(d, allKept, "1|a")
+	tx, err := d.pool.Begin()
+	must(t, err)
+	defer tx.Rollback()
+	_, err = tx.Exec("UPDATE kept SET name = 'locked'")
+	must(t, err)
+	in.add(set(1, "b"))
+	j.awaitCause("holds a lock")
+	must(t, tx.Commit())
+	j.await(d, allKept, "1|b")
+}
+
+func testDeadlock(t *testing.T, d *database) {
+	d.exec(keptTable, itemsTable)
+	in := new(feed[change[int, string]])
+	in.add(set(1, "a"))
+	j := start(t, newState(t), keeping(in, d.Table("kept"))).await(d, allKept, "1|a")
+	tx, err := d.pool.Begin()
+	must(t, err)
+	defer tx.Rollback()
+	_, err = tx.Exec("INSERT INTO items VALUES (1, '')" + strings.Repeat(", (1, '')", 100)) // the smaller one loses
+	must(t, err)
+	_, err = tx.Exec("UPDATE kept SET name = 'locked'")
+	must(t, err)
+	in.add(set(1, "b"))
+	j.await(d, "SELECT count(*) FROM information_schema.processlist WHERE db = DATABASE() AND info LIKE 'INSERT%'", "1")
+	_, err = tx.Exec("SELECT * FROM flyball_ledger FOR UPDATE")
+	must(t, err)
+	must(t, tx.Commit())
+	if stats := j.await(d, allKept, "1|b").Stats(); stats.Restarts() > 0 {
+		t.Error("the flow has restarted")
+	}
+}
+
+func testLostAnswer(t *testing.T, d *database) {
+	d.exec(itemsTable)
+	var loses atomic.Bool
+	p := proxy.Intercept(t, d.address, func(client, server net.Conn) {
+		for buffer := make([]byte, 1<<16); ; {
+			n, err := client.Read(buffer)
+			if bytes.HasSuffix(buffer[:n], []byte("COMMIT")) && loses.CompareAndSwap(true, false) {
+				client.Close()
+			}
+			if _, failed := server.Write(buffer[:n]); err != nil || failed != nil {
+				return
+			}
+		}
+	})
+	in := &feed[item]{records: []item{{1, "a"}}}
+	j := start(t, newState(t), appending(in, d.via(p.Address))).await(d, allItems, "1|a")
+	loses.Store(true)
+	in.add(item{2, "b"})
+	j.until(func() (bool, any) { return !loses.Load(), nil })
+	in.add(item{3, "c"})
+	j.await(d, "SELECT count(*) FROM items WHERE id = 3", "1")
+	d.want(allItems, "1|a 2|b 3|c")
+}
+
+func testRotation(t *testing.T, d *database) {
+	user, path, p := "'"+d.name+"'@'localhost'", filepath.Join(t.TempDir(), "dsn"), proxy.New(t, d.address)
+	d.exec(itemsTable, "CREATE USER "+user+" IDENTIFIED BY 'hunter1'",
+		"GRANT SELECT, INSERT, UPDATE, DELETE ON "+d.name+".* TO "+user)
+	t.Cleanup(func() { d.exec("DROP USER " + user) })
+	setPassword := func(s string) { replaceFile(t, path, d.name+":"+s+"@tcp("+p.Address+")/"+d.name) }
+	in := &feed[item]{records: []item{{1, "a"}}}
+	flow := appending(in, sqldb.Database{Driver: "mysql", DSN: "@" + path})
+
+	setPassword("hunter2")
+	wantError(t, start(t, newState(t), flow).wait(), "Access denied")
+	setPassword("hunter1")
+	d.mend(start(t, newState(t), flow).wait()) // the user cannot create the ledger
+	j := start(t, newState(t), flow).await(d, allItems, "1|a")
+
+	d.exec("ALTER USER " + user + " IDENTIFIED BY 'hunter2'")
+	p.Stop()
+	in.add(item{2, "b"})
+	j.awaitCause("does not answer")
+	p.Start()
+	j.awaitCause("refuses the login")
+	if stats := fmt.Sprintf("%+v", j.Stats()); strings.Contains(stats, "hunter") {
+		t.Errorf("the stats show the password: %s", stats)
+	}
+	setPassword("hunter2")
+	j.await(d, allItems, "1|a 2|b")
+}
