@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"database/sql/driver"
 	"encoding"
+	"errors"
 	"fmt"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 	"unsafe"
@@ -61,6 +63,8 @@ func keyFieldsOf(t reflect.Type, column string) ([]field, error) {
 	all, err := fieldsOf(t)
 	switch {
 	case err != nil:
+	case hasTime(t):
+		err = errors.New("the key has a time.Time, for which == compares locations; use sqldb.KeyTime")
 	case isValue(t):
 		all[0].name, all[0].isExact, all[0].path = column, true, "the key"
 	case column != "":
@@ -69,6 +73,14 @@ func keyFieldsOf(t reflect.Type, column string) ([]field, error) {
 		err = fmt.Errorf("each field of the key %v needs a column, or different keys would share a row", t)
 	}
 	return all, err
+}
+
+// hasTime reports whether a type is a time, or has one in a field.
+func hasTime(t reflect.Type) bool {
+	if t.Kind() != reflect.Struct || t == timeType {
+		return t == timeType
+	}
+	return slices.ContainsFunc(slices.Collect(t.Fields()), func(f reflect.StructField) bool { return hasTime(f.Type) })
 }
 
 func fieldAt(t reflect.Type, offset uintptr, path string) field {

@@ -2,6 +2,7 @@ package sqldb
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -29,6 +30,7 @@ func entryID(state, step string) string { return state + "/" + step }
 
 // createOwnTables creates the ledger and the spill. MySQL would commit an open transaction for that.
 func createOwnTables(ctx context.Context, c *conn) error {
+	var denials []error
 	for _, t := range [][2]string{
 		{ledger, "target " + c.idType + " NOT NULL, checkpoint BIGINT NOT NULL DEFAULT 0, " +
 			"fill BIGINT NOT NULL DEFAULT 0, layout " + c.types[text]},
@@ -43,12 +45,12 @@ func createOwnTables(ctx context.Context, c *conn) error {
 		}
 		statement := c.create(t[0], "id "+c.idType+" NOT NULL PRIMARY KEY, "+t[1])
 		if err := c.exec(ctx, statement); classOf(err) == lasting {
-			return fmt.Errorf("%w; let another user run: %s", err, statement)
+			denials = append(denials, fmt.Errorf("%w; let another user run: %s", err, statement))
 		} else if err != nil {
 			return err
 		}
 	}
-	return nil
+	return errors.Join(denials...)
 }
 
 // readEntry returns an entry, which need not exist. Suffix ends the query.

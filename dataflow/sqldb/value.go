@@ -76,6 +76,8 @@ func plainKind(v reflect.Value, to kind) (any, error) {
 		return int64(v.Uint()), nil
 	case v.CanUint():
 		return v.Uint(), nil
+	case v.Kind() == reflect.Float32: // 0.1 stays 0.1
+		return strconv.ParseFloat(strconv.FormatFloat(v.Float(), 'g', -1, 32), 64)
 	case v.CanFloat():
 		return v.Float(), nil
 	case isBytes(v.Type()):

@@ -97,7 +97,7 @@ func play(t *testing.T, d *database, server *broker.Server) {
 		name   string
 		strike func()
 	}
-	faults := []fault{{"handover", s.handOver}, {"rescale", s.rescale}, {"kill", s.kill}, {"stall", s.stall}}
+	faults := []fault{{"kill", s.kill}, {"handover", s.handOver}, {"rescale", s.rescale}, {"stall", s.stall}}
 	if server != nil {
 		faults = slices.Insert(faults, 1, fault{"server", s.killServer})
 	}

@@ -16,6 +16,8 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/file"
 	"github.com/flyball-stream/flyball/dataflow/sqldb"
+	"github.com/flyball-stream/flyball/test/kit/broker"
+	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/proxy"
 )
 
@@ -279,4 +281,52 @@ func testRotation(t *testing.T, d *database) {
 	}
 	setPassword("hunter2")
 	j.await(d, allItems, "1|a 2|b")
+}
+
+// testRename renames sinks whose last commit has ended a fill.
+func testRename(t *testing.T, d *database) {
+	d.exec(keptTable, itemsTable)
+	in, cfg := new(feed[change[int, string]]), newState(t)
+	in.add(set(1, "a"))
+	flow := func(suffix string, version int, former string) func(*dataflow.Graph) {
+		return func(g *dataflow.Graph) {
+			changes := in.read(g)
+			to := sqldb.Target{Database: d.Database, Table: "kept", Others: sqldb.DeleteOthers}
+			sqldb.WriteTable(tableOf(changes), "kept"+suffix, to, dataflow.Version(version), dataflow.Alias("kept"+former))
+			items := dataflow.Map(changes, "item", func(c change[int, string]) item { return item{int64(c.Key), c.Row} })
+			sqldb.Write(items, "items"+suffix, d.Table("items"), dataflow.Alias("items"+former))
+		}
+	}
+	start(t, cfg, flow("1", 1, "0")).await(d, allKept, "1|a").stop()
+	d.exec("DELETE FROM kept")
+	j := start(t, cfg, flow("1", 2, "0")).await(d, allKept, "1|a")
+	j.Cancel()
+	j.wait()
+	in.add(set(2, "b"))
+	j = start(t, cfg, flow("2", 2, "1")).await(d, allKept, "1|a 2|b")
+	in.add(set(3, "c"))
+	j.await(d, allKept, "1|a 2|b 3|c").await(d, allItems, "1|a 2|b 3|c")
+}
+
+// TestHungServer checks that the sink gives up a connection that is open but dead, and one that has been idle.
+func TestHungServer(t *testing.T) {
+	long.Only(t)
+	t.Parallel()
+	server := broker.Start(t, broker.MariaDB)
+	d := newMySQL(t, server.Address)
+	d.exec(itemsTable)
+	in := &feed[item]{records: []item{{1, "a"}}}
+	j := start(t, newState(t), appending(in, d.Database)).await(d, allItems, "1|a")
+	server.Freeze()
+	in.add(item{2, "b"})
+	j.awaitCause("does not answer")
+	server.Thaw()
+	j.await(d, allItems, "1|a 2|b")
+
+	d.pool.SetMaxOpenConns(1) // what stays beside it is the connection with the job's lock
+	j.await(d, "SELECT count(*) FROM information_schema.processlist WHERE db = DATABASE()", "2")
+	in.add(item{3, "c"})
+	if stats := j.await(d, allItems, "1|a 2|b 3|c").Stats(); stats.Restarts() > 0 {
+		t.Error("the flow has restarted")
+	}
 }
