@@ -42,8 +42,9 @@ func (s *sink) enter(ctx context.Context, c *conn, checkpoint uint64, b outbox.B
 	if len(b.Pieces) == 0 && (b.Fill.IsFirst || b.Fill.ID == 0 && checkpoint != s.site.Restored) {
 		return nil, nil
 	}
-	own := entryID(s.site.State, s.site.Step)
-	id, t := own, turn{checkpoint, b.Previous, b.Fill, s.encoder.layout, s.site.Restored <= 1}
+	id := entryID(s.site.State, s.site.Step)
+	isFirstResult := s.site.Restored == 0 || checkpoint == 1 && len(b.Pieces) > 0
+	t := turn{checkpoint, b.Previous, b.Fill, s.encoder.layout, isFirstResult}
 	if len(b.Pieces) > 0 { // they may be of an earlier version of the flow
 		var err error
 		if t.layout, err = parseLayout(b.Pieces[0].Header); err != nil {

@@ -113,7 +113,7 @@ type turn struct {
 	checkpoint, previous uint64
 	fill                 operator.Fill
 	layout               layout
-	// isFirstResult says that no earlier checkpoint of the flow has rows, so this one has all.
+	// isFirstResult says that the flow has no earlier rows, unless the entry has them.
 	isFirstResult bool
 }
 
@@ -133,11 +133,10 @@ func (s *sink) admit(e entry, t turn) error {
 			table, e.checkpoint, t.checkpoint))
 	case e.checkpoint < t.previous:
 		return operator.Differs(lacks(table, t.previous))
-	case t.fill.ID != 0 && int64(t.fill.ID) != e.fill: // all rows are still to come
-		return nil
-	case e.fill == 0 && s.replaces() && !t.isFirstResult:
+	case s.replaces() && !t.isFirstResult && (e.checkpoint == 0 || e.fill == 0 && t.fill.ID == 0):
+		// The table has never been emptied, and may have rows that this step has written under another name.
 		return operator.Differs("table " + table + " may have rows from before the sink")
-	case e.layout == "":
+	case e.layout == "", t.fill.ID != 0 && int64(t.fill.ID) != e.fill: // all rows are still to come
 		return nil
 	}
 	if was, err := parseLayout([]byte(e.layout)); err != nil || !was.covers(t.layout) {

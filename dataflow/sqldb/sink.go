@@ -131,6 +131,7 @@ func (s *sink) judge(t operator.Trial, e entry, today layout, hasLedger bool) er
 	case s.key == nil && !hasLedger: // the remedy needs one; the commit finds the same
 		return nil
 	}
+	isFirstResult := t.Restored == 0
 	if len(t.Tokens) > 0 {
 		piece, _ := outbox.Peek(t.Tokens[0]) // without a header, the layout is refused
 		written, err := parseLayout(piece.Header)
@@ -141,9 +142,11 @@ func (s *sink) judge(t operator.Trial, e entry, today layout, hasLedger bool) er
 			return operator.Differs("table " + today.Table + " is new to the sink, or gets another key or more columns")
 		case entryID(piece.State, piece.Step) != e.id: // the commit checks that entry
 			t.Previous = 0
+		default:
+			isFirstResult = t.Restored == 1
 		}
 	}
-	return s.admit(e, turn{t.Restored, t.Previous, t.Fill, today, t.Restored <= 1})
+	return s.admit(e, turn{t.Restored, t.Previous, t.Fill, today, isFirstResult})
 }
 
 // Claim creates the missing tables, and refuses a second state of the job and a restart from an older checkpoint.

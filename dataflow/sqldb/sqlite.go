@@ -29,7 +29,7 @@ var sqlite = &dialect{
 const sqliteFile = "SELECT file FROM pragma_database_list WHERE name = 'main'"
 
 func greetSQLite(ctx context.Context, c *conn) error {
-	c.keyText, c.mostBytes = "TEXT", 512<<20
+	c.keyText, c.mostBytes = "TEXT COLLATE BINARY", 512<<20
 	// With less than EXTRA, a power cut may undo a commit.
 	for _, pragma := range []string{"PRAGMA busy_timeout = 1000", "PRAGMA synchronous = EXTRA"} {
 		if err := c.exec(ctx, pragma); err != nil {

@@ -48,7 +48,7 @@ var seating = dataflow.Define("seating", dataflow.ExactlyOnce, func(g *dataflow.
 	sqldb.Write(numbers, "numbers", p.DB.Table("numbers"))
 	changes := dataflow.FlatMap(numbers, "move", func(i int64) iter.Seq[change[string, int64]] {
 		return slices.Values([]change[string, int64]{set(seatOf(i), i), del[int64](seatOf(i + seats))})
-	}, dataflow.Parallelism(1))
+	})
 	sqldb.WriteTable(tableOf(changes), "seats", sqldb.Target{Database: p.DB, Table: "seats", Others: sqldb.DeleteOthers})
 })
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/file"
@@ -329,4 +330,23 @@ func TestHungServer(t *testing.T) {
 	if stats := j.await(d, allItems, "1|a 2|b 3|c").Stats(); stats.Restarts() > 0 {
 		t.Error("the flow has restarted")
 	}
+}
+
+// testEarlyRename renames a sink after the first checkpoint. Its next commit is no first result.
+func testEarlyRename(t *testing.T, d *database) {
+	d.exec(keptTable)
+	in, cfg := new(feed[change[int, string]]), newState(t)
+	to := sqldb.Target{Database: d.Database, Table: "kept", Others: sqldb.DeleteOthers}
+	in.add(set(1, "a"))
+	cfg.CheckpointInterval = time.Hour
+	j := start(t, cfg, keeping(in, to))
+	j.until(func() (bool, any) { return in.isRead.Load(), nil }).stop()
+	d.want(allKept, "1|a")
+
+	in.add(set(2, "b"))
+	cfg.CheckpointInterval = 50 * time.Millisecond
+	start(t, cfg, func(g *dataflow.Graph) {
+		sqldb.WriteTable(tableOf(in.read(g)), "renamed", to, dataflow.Alias("out"))
+	}).await(d, "SELECT count(*) FROM kept WHERE id = 2", "1")
+	d.want(allKept, "1|a 2|b")
 }
