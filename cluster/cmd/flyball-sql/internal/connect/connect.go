@@ -20,6 +20,8 @@ func All(stdout io.Writer) map[string]connector.Connector {
 	return map[string]connector.Connector{
 		"discard": discard{}, "file": files{}, "http": webhooks{}, "kafka": topics{}, "objects": buckets{},
 		"postgres": &databases{}, "print": &printer{out: stdout}, "serve": server{},
+		"mysql":  driver{name: "mysql", example: "USER@tcp(HOST:PORT)/DATABASE"},
+		"sqlite": driver{name: "sqlite", example: "results.db"},
 	}
 }
 

@@ -35,6 +35,8 @@ var equivalents = map[string]string{
 	"parquet.AllFiles": "all_files", "parquet.SkipUnreadable": "skip_unreadable",
 	"kafka.Topic.Name": "topic", "objects.Bucket.Name": "path",
 	"postgres.Target.Table": "table", "postgres.Target.Key": "key", "postgres.Target.Others": "others",
+	"sqldb.Database.Driver": "connector", "sqldb.Database.DSN": "dsn", "sqldb.Target.Create": "create",
+	"sqldb.Target.Table": "table", "sqldb.Target.Key": "key", "sqldb.Target.Others": "others",
 }
 
 // TestInventory reads the source of all connectors. Each of their options must be in SQL, or else in the manual's
@@ -43,7 +45,7 @@ func TestInventory(t *testing.T) {
 	p := newPlace(t)
 	accepted, used, goOnly := acceptedOptions(p), usedNames(p), goOnlyNames(p)
 	everywhere, needed := slices.Concat(accepted["file"], accepted["kafka"], accepted["objects"],
-		accepted["postgres"], accepted["http"]), map[string]bool{}
+		accepted["postgres"], accepted["mysql"], accepted["http"]), map[string]bool{}
 	for _, name := range goOptions(p) {
 		parts := strings.Split(name, ".")
 		owner := strings.Join(parts[:2], ".")
@@ -107,6 +109,7 @@ func acceptedOptions(p *place) map[string][]string {
 		{sink, "kafka", kafka + `, key = 'n'`},
 		{source, "postgres", `url = 'env:A'`},
 		{sink, "postgres", `url = 'env:A', key = 'n'`},
+		{sink, "mysql", `dsn = 'env:A', key = 'n'`},
 		{source, "http", `address = '127.0.0.1:1', sender = 'meta', verify_token = 'env:A', secret = 'env:A'`},
 		{source, "http", `address = '127.0.0.1:1', sender = 'cloudevents', origin = '*'`},
 		{sink, "http", `url = 'env:A', rate_limit = 1`},
