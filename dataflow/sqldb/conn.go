@@ -117,7 +117,8 @@ func (c *conn) try(ctx context.Context, f func() error) (err error) {
 		c.login.Succeed()
 		err = f()
 	}
-	if c.used = time.Now(); err != nil {
+	c.used = time.Now()
+	if err != nil {
 		c.close()
 	} else {
 		c.patience = firstPatience

@@ -59,8 +59,10 @@ func newDynamicSink(g *dataflow.Graph, name string, to Target, t dynamic.Table) 
 			row = append(row, f)
 			continue
 		}
-		if key = append(key, f); base == "array" || base == "interval" || base == "jsonb" {
-			g.Fail(name, fmt.Errorf("equal values of the key's column %q may have different texts; cast it to text", c.Name))
+		key = append(key, f)
+		if base == "array" || base == "interval" || base == "jsonb" {
+			g.Fail(name, fmt.Errorf("equal values of the key's column %q may have different texts; "+
+				"cast it to text", c.Name))
 		}
 	}
 	return newSink(g, name, to, key, row)

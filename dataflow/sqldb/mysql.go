@@ -96,7 +96,9 @@ func describeMySQL(ctx context.Context, c *conn, name string) (t table, _ error)
 
 	indexes := map[string][]string{}
 	err = c.query(ctx, "SELECT index_name, COALESCE(column_name, '') FROM information_schema.statistics"+where+
-		" AND non_unique = 0", args, func() { indexes[index] = append(indexes[index], columnName) }, &index, &columnName)
+		" AND non_unique = 0", args, func() {
+		indexes[index] = append(indexes[index], columnName)
+	}, &index, &columnName)
 	if err != nil {
 		return t, err
 	}

@@ -197,7 +197,8 @@ func (r record) values() (args []any) {
 			arg = math.Float64frombits(binary.LittleEndian.Uint64(data[1:]))
 		case stringTag, bytesTag:
 			size = 5 + int(binary.LittleEndian.Uint32(data[1:]))
-			if arg = data[5:size]; tag == stringTag {
+			arg = data[5:size]
+			if tag == stringTag {
 				arg = string(data[5:size])
 			}
 		default:

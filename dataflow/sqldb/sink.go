@@ -80,7 +80,8 @@ func (s *sink) inspect(ctx context.Context, c *conn) (e *encoder, creation strin
 		return nil, "", err
 	}
 	if t.columns == nil {
-		if creation, t = s.definition(&server); !s.target.Create {
+		creation, t = s.definition(&server)
+		if !s.target.Create {
 			return nil, "", operator.Permanent(fmt.Errorf("the database %s has no table %s that the user may see; "+
 				"set %s, or run: %s", s.target.Database.DSN, s.target.Table, remedy.Say("Target.Create"), creation))
 		}

@@ -69,7 +69,8 @@ func describeSQLite(ctx context.Context, c *conn, name string) (t table, _ error
 		[]any{name, name}, func() {
 			next := c.column(columnName, typeName)
 			next.hasDefault, next.isNeeded = hasDefault, isNotNull && !hasDefault
-			if t.columns = append(t.columns, next); isPrimary {
+			t.columns = append(t.columns, next)
+			if isPrimary {
 				t.primary = append(t.primary, columnName)
 			}
 		}, &columnName, &typeName, &isNotNull, &isPrimary, &hasDefault)

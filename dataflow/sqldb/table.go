@@ -104,7 +104,8 @@ func (e *encoder) columnOf(f field, t table, isKey bool) (column, error) {
 	case f.name == "":
 		return column{}, fmt.Errorf("%s suits %d columns; use a struct, whose field names one", f.path, len(found))
 	case len(found) > 1:
-		return column{}, fmt.Errorf("%s matches the columns %s and %s; rename one", f.path, found[0].name, found[1].name)
+		return column{}, fmt.Errorf("%s matches the columns %s and %s; rename one",
+			f.path, found[0].name, found[1].name)
 	}
 	d := e.server
 	return column{}, fmt.Errorf("%s has no column; leave it out, or run: ALTER TABLE %s ADD COLUMN %s %s",

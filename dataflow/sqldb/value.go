@@ -50,7 +50,8 @@ func plain(v reflect.Value, to kind) (any, error) {
 		}
 		return plain(reflect.ValueOf(value), to)
 	case encoding.TextMarshaler:
-		if isNumber := v.CanInt() || v.CanUint(); to != document && (to != integer || !isNumber) {
+		isNumber := v.CanInt() || v.CanUint()
+		if to != document && (to != integer || !isNumber) {
 			text, err := p.MarshalText()
 			return string(text), err
 		}

@@ -59,7 +59,8 @@ func (w *writer) eachPiece(ctx context.Context, f func([]record) error) error {
 		var all []record
 		last := map[string]int{}
 		for i, data := range loaded.All() {
-			if all = append(all, record{data, p.ID, i}); w.layout.Keys > 0 {
+			all = append(all, record{data, p.ID, i})
+			if w.layout.Keys > 0 {
 				last[string(all[i].key())] = i
 			}
 		}
@@ -224,18 +225,21 @@ func (w *writer) statement(records []record) (_ string, args []any) {
 	// The plain comparison finds a row by the index, and the exact one spares that of another key.
 	var same []string
 	for _, c := range l.Columns[:l.Keys] {
-		if same = append(same, w.quote(c.Name)+" = ?"); c.IsCollated {
+		same = append(same, w.quote(c.Name)+" = ?")
+		if c.IsCollated {
 			same = append(same, fmt.Sprintf(w.exactly, w.quote(c.Name))+" = ?")
 		}
 	}
 	for _, r := range records {
 		for i, value := range r.values() {
-			if args = append(args, value); l.Columns[i].IsCollated {
+			args = append(args, value)
+			if l.Columns[i].IsCollated {
 				args = append(args, value)
 			}
 		}
 	}
-	return "DELETE FROM " + w.quote(l.Table) + " WHERE " + repeat(strings.Join(same, " AND "), " OR ", len(records)), args
+	where := repeat(strings.Join(same, " AND "), " OR ", len(records))
+	return "DELETE FROM " + w.quote(l.Table) + " WHERE " + where, args
 }
 
 // refuse passes a record to the policy once, however often its transaction is repeated.

@@ -148,7 +148,8 @@ func (d *database) rows(query string) (string, error) {
 		}
 		texts := make([]string, len(values))
 		for i, v := range values {
-			if texts[i] = v.String; !v.Valid {
+			texts[i] = v.String
+			if !v.Valid {
 				texts[i] = "NULL"
 			}
 		}

@@ -49,7 +49,8 @@ var seating = dataflow.Define("seating", dataflow.ExactlyOnce, func(g *dataflow.
 	changes := dataflow.FlatMap(numbers, "move", func(i int64) iter.Seq[change[string, int64]] {
 		return slices.Values([]change[string, int64]{set(seatOf(i), i), del[int64](seatOf(i + seats))})
 	})
-	sqldb.WriteTable(tableOf(changes), "seats", sqldb.Target{Database: p.DB, Table: "seats", Others: sqldb.DeleteOthers})
+	to := sqldb.Target{Database: p.DB, Table: "seats", Others: sqldb.DeleteOthers}
+	sqldb.WriteTable(tableOf(changes), "seats", to)
 })
 
 // A story lets faults strike the replicas of a flow and their database.
@@ -192,7 +193,8 @@ func (s *story) stop(r *replica) {
 
 func (s *story) kill() {
 	must(s.t, s.leader.Signal(syscall.SIGKILL))
-	if s.leader.End(s.t); !s.leader.Killed {
+	s.leader.End(s.t)
+	if !s.leader.Killed {
 		s.t.Fatal("the leader was not killed")
 	}
 	s.leader = s.start()
@@ -223,7 +225,8 @@ func (s *story) stall() {
 func (s *story) rescale() {
 	r := s.leader
 	r.parallelism = r.parallelism%3 + 1
-	out, err := exec.Command(os.Args[0], "flow", "rescale", "-http", r.http, strconv.Itoa(r.parallelism)).CombinedOutput()
+	cmd := exec.Command(os.Args[0], "flow", "rescale", "-http", r.http, strconv.Itoa(r.parallelism))
+	out, err := cmd.CombinedOutput()
 	if err != nil {
 		s.t.Fatalf("rescale: %v: %s", err, out)
 	}

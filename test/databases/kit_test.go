@@ -53,7 +53,8 @@ func testWithKit[T any](
 		o := dataflowtest.Output[T]{
 			Sink: func() dataflow.Sink[T] { return dataflowtest.SinkOf(t, func(s dataflow.Stream[T]) { verb(s, to) }) },
 			Visible: func() (all []T, _ error) {
-				rows, err := d.pool.Query("SELECT id, name FROM " + to.Table + " ORDER BY " + d.either("arrival", "rowid"))
+				order := d.either("arrival", "rowid")
+				rows, err := d.pool.Query("SELECT id, name FROM " + to.Table + " ORDER BY " + order)
 				if err != nil {
 					return nil, err
 				}

@@ -177,7 +177,8 @@ func testSecondState(t *testing.T, d *database) {
 }
 
 func testForeignKeys(t *testing.T, d *database) {
-	d.exec(keptTable, "CREATE TABLE parts (id BIGINT PRIMARY KEY, whole BIGINT, FOREIGN KEY (whole) REFERENCES kept (id))")
+	d.exec(keptTable,
+		"CREATE TABLE parts (id BIGINT PRIMARY KEY, whole BIGINT, FOREIGN KEY (whole) REFERENCES kept (id))")
 	d.DSN += d.either("", "?_pragma=foreign_keys(1)")
 	in, to := new(feed[change[int, string]]), d.Table("kept")
 	flow := func(g *dataflow.Graph) {
@@ -293,8 +294,11 @@ func testRename(t *testing.T, d *database) {
 		return func(g *dataflow.Graph) {
 			changes := in.read(g)
 			to := sqldb.Target{Database: d.Database, Table: "kept", Others: sqldb.DeleteOthers}
-			sqldb.WriteTable(tableOf(changes), "kept"+suffix, to, dataflow.Version(version), dataflow.Alias("kept"+former))
-			items := dataflow.Map(changes, "item", func(c change[int, string]) item { return item{int64(c.Key), c.Row} })
+			sqldb.WriteTable(tableOf(changes), "kept"+suffix, to,
+				dataflow.Version(version), dataflow.Alias("kept"+former))
+			items := dataflow.Map(changes, "item", func(c change[int, string]) item {
+				return item{int64(c.Key), c.Row}
+			})
 			sqldb.Write(items, "items"+suffix, d.Table("items"), dataflow.Alias("items"+former))
 		}
 	}

@@ -97,7 +97,8 @@ func TestDefinitions(t *testing.T) {
 		_, err := build(func(g *dataflow.Graph) {
 			sqldb.Write(dataflowtest.FromSlice(g, "in", []item{}), "out", db.Table("items"))
 		})
-		if wantError(t, err, want); strings.Contains(err.Error(), "er2") {
+		wantError(t, err, want)
+		if strings.Contains(err.Error(), "er2") {
 			t.Errorf("the error shows the password: %v", err)
 		}
 	}
@@ -129,8 +130,10 @@ func testPrefix(t *testing.T, d *database) {
 	d.exec("CREATE TABLE pages (url TEXT CHARACTER SET latin1, n INT, PRIMARY KEY (url(3)))")
 	to := d.Table("pages")
 	writeTable(t, to, set("café", 1))
-	refused := writeTable(t, to, set("cafe", 2), set("caffeine", 3), del[int]("cafeteria"), set("café", 4), set("😀", 5))
-	if d.want("SELECT * FROM pages", "café|4"); refused != 3 {
+	refused := writeTable(t, to,
+		set("cafe", 2), set("caffeine", 3), del[int]("cafeteria"), set("café", 4), set("😀", 5))
+	d.want("SELECT * FROM pages", "café|4")
+	if refused != 3 {
 		t.Errorf("%d changes are refused; want 3", refused)
 	}
 }
@@ -166,7 +169,8 @@ func testTimeKeys(t *testing.T, d *database) {
 	writeTable(t, to, set(key{"a", noon}, 1), set(key{"a", noon + 1000}, 2), set(key{"b", noon}, 3))
 	refused := writeTable(t, to, del[int](key{"a", noon + 1000}), del[int](key{"b", noon + 1}), set(key{"a", noon}, 4))
 	d.want("SELECT shop, n FROM sales WHERE at = '2023-11-14 22:13:20'", "a|4 b|3")
-	if d.want("SELECT count(*) FROM sales", "2"); fmt.Sprint(refused) != d.either("1", "0") {
+	d.want("SELECT count(*) FROM sales", "2")
+	if fmt.Sprint(refused) != d.either("1", "0") {
 		t.Errorf("%d changes are refused", refused)
 	}
 }
@@ -205,7 +209,8 @@ func testRefusals(t *testing.T, d *database) {
 		sqldb.Write(dataflowtest.FromSlice(g, "in", rows), "out", to, dataflow.OnRefused(dataflow.Drop))
 	})
 	must(t, err)
-	if d.want("SELECT count(*), sum(n) FROM prices", "994|994"); j.dropped() != 6 {
+	d.want("SELECT count(*), sum(n) FROM prices", "994|994")
+	if j.dropped() != 6 {
 		t.Errorf("%d rows are dropped; want 6", j.dropped())
 	}
 

@@ -29,7 +29,8 @@ func TestMySQL(t *testing.T) {
 		admin.Close()
 	})
 	testDriver(p, "mysql", server+name)
-	p.refuses(p.build(`CREATE TABLE t WITH (connector = 'mysql', dsn = 'a:b@unix(none)/c') AS SELECT 1 AS n`), "password")
+	err = p.build(`CREATE TABLE t WITH (connector = 'mysql', dsn = 'a:b@unix(none)/c') AS SELECT 1 AS n`)
+	p.refuses(err, "password")
 }
 
 // testDriver writes each type, and keeps a result through a change of its query.
