@@ -5,8 +5,10 @@ package databases
 import (
 	"flag"
 	"fmt"
+	"io"
 	"iter"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"os/exec"
 	"slices"
@@ -207,18 +209,27 @@ func (s *story) handOver() {
 }
 
 // stall stops the leader until a standby has written, and then lets it go on with what it had begun. A stopped process
-// may hold the lock of SQLite, which nobody can take from it, so there the standby only has to lead.
+// may hold the lock of SQLite, which nobody can take from it. Then the standby must show that it waits.
 func (s *story) stall() {
 	old, next := s.leader, s.standby()
 	must(s.t, old.Signal(syscall.SIGSTOP))
 	s.leader = next
 	s.awaitLog(next, leads)
-	if s.server != nil {
-		s.progress()
-	}
+	want := s.states + 3
+	s.until(next, func() bool { return s.states >= want || s.server == nil && next.awaitsLock() })
 	must(s.t, old.Signal(syscall.SIGCONT))
 	s.awaitLog(old, deposed)
 	s.stop(old)
+}
+
+func (r *replica) awaitsLock() bool {
+	answer, err := http.Get("http://" + r.http + "/readyz")
+	if err != nil {
+		return false
+	}
+	defer answer.Body.Close()
+	text, _ := io.ReadAll(answer.Body) // the caller asks again
+	return strings.Contains(string(text), "holds a lock")
 }
 
 // rescale returns when the flow has the new parallelism.
