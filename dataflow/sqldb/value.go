@@ -50,7 +50,8 @@ func plain(v reflect.Value, to kind) (any, error) {
 		}
 		return plain(reflect.ValueOf(value), to)
 	case encoding.TextMarshaler:
-		if isNumber := v.CanInt() || v.CanUint(); to != document && (to != integer || !isNumber) {
+		isNumber := v.CanInt() || v.CanUint()
+		if to != document && (to != integer || !isNumber) {
 			text, err := p.MarshalText()
 			return string(text), err
 		}
@@ -76,6 +77,8 @@ func plainKind(v reflect.Value, to kind) (any, error) {
 		return int64(v.Uint()), nil
 	case v.CanUint():
 		return v.Uint(), nil
+	case v.Kind() == reflect.Float32: // 0.1 stays 0.1
+		return strconv.ParseFloat(strconv.FormatFloat(v.Float(), 'g', -1, 32), 64)
 	case v.CanFloat():
 		return v.Float(), nil
 	case isBytes(v.Type()):

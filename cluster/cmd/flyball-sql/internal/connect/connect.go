@@ -21,6 +21,8 @@ func All(stdout io.Writer) map[string]connector.Connector {
 		"discard": discard{}, "file": files{}, "http": webhooks{}, "kafka": topics{}, "objects": buckets{},
 		"postgres": &databases{}, "print": &printer{out: stdout}, "serve": server{},
 		"mqtt": mqttTopics{}, "nats": jetStreams{}, "rabbitmq": rabbitQueues{}, "redis": redisStreams{},
+		"mysql":  driver{name: "mysql", example: "USER@tcp(HOST:PORT)/DATABASE"},
+		"sqlite": driver{name: "sqlite", example: "results.db"},
 	}
 }
 

@@ -36,6 +36,8 @@ var equivalents = map[string]string{
 	"parquet.AllFiles": "all_files", "parquet.SkipUnreadable": "skip_unreadable",
 	"kafka.Topic.Name": "topic", "objects.Bucket.Name": "path",
 	"postgres.Target.Table": "table", "postgres.Target.Key": "key", "postgres.Target.Others": "others",
+	"sqldb.Database.Driver": "connector", "sqldb.Database.DSN": "dsn", "sqldb.Target.Create": "create",
+	"sqldb.Target.Table": "table", "sqldb.Target.Key": "key", "sqldb.Target.Others": "others",
 }
 
 // TestInventory reads the source of all connectors. Each of their options must be in SQL, or else in the manual's
@@ -110,6 +112,7 @@ func acceptedOptions(p *place) map[string][]string {
 		{sink, "kafka", kafka + `, key = 'n'`},
 		{source, "postgres", `url = 'env:A'`},
 		{sink, "postgres", `url = 'env:A', key = 'n'`},
+		{sink, "mysql", `dsn = 'env:A', key = 'n'`},
 		{source, "http", `address = '127.0.0.1:1', sender = 'meta', verify_token = 'env:A', secret = 'env:A'`},
 		{source, "http", `address = '127.0.0.1:1', sender = 'cloudevents', origin = '*'`},
 		{sink, "http", `url = 'env:A', rate_limit = 1`},
