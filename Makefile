@@ -360,6 +360,11 @@ measure/kafka: ## Compare a flow from Kafka to Kafka with Flink's, in out/kafka.
 	@mkdir -p out
 	$(BROKER); $(call program,kafka) -brokers "$$KAFKA_BROKERS" $(FLAGS) | tee out/kafka.md
 
+measure/queues: ## Compare reading NATS, RabbitMQ, MQTT and Redis with their bare consumers (10 minutes)
+	trap 'test/servers/brokers.sh stop "$(SERVERS)/brokers-measure"' EXIT; \
+		BROKERS=$$(test/servers/brokers.sh start "$(SERVERS)/brokers-measure") \
+		go test -C test/queues -run '^$$' -bench Read -benchtime $(or $(N),7)x -timeout 0 . $(FLAGS)
+
 measure/flights: ## Compare the example flights on IN=file with a loop, DuckDB and Polars; needs Python
 	@$(NEEDS_IN)
 	python=$$(test/servers/polars.sh "$(SERVERS)/polars"); PATH="$$python/bin:$$PATH" \

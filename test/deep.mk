@@ -203,7 +203,28 @@ about.long-connectors := Crash a broker, play a month on PostgreSQL, and run eac
 paths.long-connectors := dataflow/kafka dataflow/objects dataflow/postgres cluster/cmd/flyball-transfer examples/orders \
 	examples/service test/lake
 deep/long-connectors:
-	$(WITH_SERVERS) $(call all_cases,$(call long,$(patsubst %,./%/...,$(CONNECTORS) $(SQL))))
+	$(WITH_SERVERS) $(call all_cases,$(call long,$(patsubst %,./%/...,$(filter-out $(BROKERED),$(CONNECTORS)) $(SQL))))
+
+# BROKERED are the modules whose long tests have parts of their own.
+BROKERED := dataflow/brokers dataflow/nats test/databases test/queues
+
+PARTS += brokers
+about.brokers := Freeze, fill and restart NATS, RabbitMQ, Mosquitto and Redis, and show what their defaults lose
+paths.brokers := dataflow/brokers dataflow/nats test/kit/broker test/servers/brokers.sh
+deep/brokers:
+	$(WITH_SERVERS) $(call all_cases,./dataflow/brokers/... ./dataflow/nats)
+
+PARTS += queues
+about.queues := Put NATS and each queue through 30 faults, and through a backlog of a million messages
+paths.queues := $(paths.brokers) dataflow/queue test/queues
+deep/queues:
+	$(WITH_SERVERS) $(call all_cases,./test/queues)
+
+PARTS += databases
+about.databases := Test the sink on SQLite, MariaDB and MySQL, with 30 faults for each
+paths.databases := dataflow/sqldb dataflow/outbox test/databases
+deep/databases:
+	$(WITH_SERVERS) $(call all_cases,./test/databases)
 
 PARTS += long
 about.long := Run all cases of the tests of packages, which run only some by default

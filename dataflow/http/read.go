@@ -11,7 +11,9 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
+	"github.com/flyball-stream/flyball/dataflow/internal/services"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // A Webhook is a record of a request that a [Listener] has taken. The records of one request differ only in Body.
@@ -110,7 +112,8 @@ func read[T any](
 		records, err := decode(q)
 		return records, len(records), err
 	}
-	all := dataflow.Read(g, name, typedSource[T]{s}, opts...)
+	var step *plan.Step
+	all := dataflow.Read(g, name, typedSource[T]{s}, services.KeepStep(opts, &step)...)
 	if err := s.Listener.check(&s.sender); err != nil {
 		g.Fail(name, err)
 	}
@@ -122,7 +125,7 @@ func read[T any](
 	keyed := dataflow.KeyBy(all, name+"-ids", func(Webhook[T]) int { return 0 })
 	return dataflow.Process(keyed, name+"-once", func() *deduper[T] {
 		return &deduper[T]{ids: dataflow.NewMapState[string, bool]("ids", dataflow.ProcessingTTL(s.Remember))}
-	})
+	}, services.FollowAliases(step, "-once"))
 }
 
 // ArrivalTime makes [Webhook.Received] the event time. It advances each second even without requests, so windows close.

@@ -1,9 +1,12 @@
 package http
 
 import (
+	"slices"
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/flyball-stream/flyball/dataflow"
 )
 
 func TestRecentIDs(t *testing.T) {
@@ -23,5 +26,17 @@ func TestRecentIDs(t *testing.T) {
 	}
 	if r.isReused(strconv.Itoa(3*minRecent-1), 2, now.Add(time.Hour), time.Hour) {
 		t.Error("an ID is known for too long")
+	}
+}
+
+func TestIDsFollowAlias(t *testing.T) {
+	g, err := dataflow.Define("hooks", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
+		ReadJSON(g, "orders", Listener{Address: "localhost:8090"}, dataflow.ReadAlias[Webhook[int]]("requests"))
+	}).Build(&struct{}{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := g.Step("orders-once").Aliases; !slices.Equal(got, []string{"requests-once"}) {
+		t.Errorf("the step with the IDs has the aliases %q, want that of the source", got)
 	}
 }

@@ -87,7 +87,8 @@ type dialer struct {
 func (d *dialer) Dial(network, address string) (net.Conn, error) {
 	d.keep()
 	socket, err := (&net.Dialer{Timeout: answerTime / 3}).DialContext(d.ctx, network, address)
-	if d.socket, d.err = socket, err; err == nil {
+	d.socket, d.err = socket, err
+	if err == nil {
 		d.keep = context.AfterFunc(d.ctx, func() { _ = socket.Close() })
 	}
 	return socket, err

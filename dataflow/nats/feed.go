@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/services"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
@@ -86,7 +86,7 @@ func (f *feed) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if operator.IsPermanent(err) && !operator.IsDenied(err) {
+		if services.IsFinal(err) {
 			return fmt.Errorf("read %v: %w", f.stream, err)
 		}
 		failures++
@@ -95,7 +95,7 @@ func (f *feed) run(ctx context.Context) error {
 			f.site.Log.Info("replaces its consumer", "sequence", f.sieve.at.next, "err", err)
 		}
 		isRoutine := failures == 1 && errors.Is(err, errLostConsumer)
-		if cause := f.causeOf(err); cause != shown && !isRoutine {
+		if cause := services.CauseOf(f.stream, err); cause != shown && !isRoutine {
 			endWait()
 			endWait, shown = f.site.WaitFor(cause.What, cause.Remedy), cause
 		}
@@ -103,20 +103,6 @@ func (f *feed) run(ctx context.Context) error {
 			return err
 		}
 	}
-}
-
-func (f *feed) causeOf(err error) remote.Cause {
-	_, isNetwork := errors.AsType[net.Error](err)
-	switch {
-	case operator.IsDenied(err):
-		return remote.Cause{
-			What:   fmt.Sprintf("%v, which refuses the user (%v)", f.stream, err),
-			Remedy: "correct the credentials or their rights; files of secrets are read again at each try",
-		}
-	case isNetwork:
-		return remote.Cause{What: fmt.Sprintf("%v, which does not answer", f.stream)}
-	}
-	return remote.Cause{What: fmt.Sprintf("%v (%v)", f.stream, err)}
 }
 
 // consume reads through one consumer until that fails. It calls onAnswer whenever the consumer has answered.

@@ -85,7 +85,8 @@ func (b *bench) start(build func(*dataflow.Graph)) *bench {
 			Logger: slog.New(slog.NewTextHandler(b, nil)),
 		})
 	}
-	if b.err = err; err != nil {
+	b.err = err
+	if err != nil {
 		b.job = nil
 		close(ended)
 		return b

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/format"
+	"github.com/flyball-stream/flyball/dataflow/internal/services"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
@@ -54,13 +55,7 @@ func newSource(g *dataflow.Graph, name string, from Stream, f any) *source {
 	if err := from.validate(); err != nil {
 		g.Fail(name, err)
 	}
-	if g.Need(name, "format", f) {
-		if c, ok := operator.As[format.Checker](f); ok {
-			if err := c.CheckDecode(); err != nil {
-				g.Fail(name, err)
-			}
-		}
-	}
+	services.NeedFormat(g, name, f, format.Checker.CheckDecode)
 	return &source{stream: from, format: f, site: operator.Trial{}.Site()}
 }
 
@@ -113,10 +108,7 @@ func (s *source) inspect(ctx context.Context, site operator.Site, f func(*conn, 
 	if err == nil {
 		return nil
 	}
-	if err = fmt.Errorf("read %v: %w", s.stream, err); operator.IsPermanent(err) {
-		return err
-	}
-	return operator.Unavailable(err)
+	return services.MarkStart(fmt.Errorf("read %v: %w", s.stream, err))
 }
 
 func (s *source) Restored(positions []operator.Committed) {
@@ -197,21 +189,10 @@ func (s *source) Check(ctx context.Context, t operator.Trial) error {
 	if err := s.Resumes(t.Positions); err != nil {
 		return err
 	}
-	if c, ok := operator.As[operator.Checker](s.format); ok {
-		if err := c.Check(ctx, t); err != nil {
-			return err
-		}
+	if err := services.CheckFormat(ctx, t, s.format); err != nil || t.IsRepeated {
+		return err
 	}
-	if t.IsRepeated {
-		return nil
-	}
-	site := t.Site()
-	site.Report = func(trouble operator.Trouble) (end func()) {
-		if t.Warn != nil {
-			t.Warn(trouble.What + "; " + trouble.Remedy)
-		}
-		return func() {}
-	}
+	site := services.TrialSite(t)
 	return s.inspect(ctx, site, func(c *conn, handle jetstream.Stream) error {
 		s.stream.warnOfConfig(site, &handle.CachedInfo().Config)
 		if len(t.Positions) == 0 {

@@ -57,7 +57,8 @@ func (m *mirror) put(key string, value int) {
 func (m *mirror) rows() map[string]int {
 	rows := map[string]int{}
 	for _, u := range m.updates.Values() {
-		if rows[u.Key] = u.After; u.Kind == dataflow.Deleted {
+		rows[u.Key] = u.After
+		if u.Kind == dataflow.Deleted {
 			delete(rows, u.Key)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/services"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
@@ -74,10 +75,10 @@ func (d *destination) Check(ctx context.Context, t operator.Trial) error {
 			return errOtherSink()
 		}
 	}
-	if err := cmp.Or(d.checkRewind(t.Site()), checkFormat(ctx, t, d.format)); err != nil || t.IsRepeated {
+	if err := cmp.Or(d.checkRewind(t.Site()), services.CheckFormat(ctx, t, d.format)); err != nil || t.IsRepeated {
 		return err
 	}
-	return probe(ctx, trialSite(t), d.target)
+	return probe(ctx, services.TrialSite(t), d.target)
 }
 
 func (d *destination) checkRewind(site operator.Site) error {

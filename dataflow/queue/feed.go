@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/services"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
@@ -90,7 +91,7 @@ func (f *feed) run(lifetime, reading context.Context, request Subscription) erro
 	defer context.AfterFunc(lifetime, cancel)()
 
 	outage := remote.NewOutageFor(f.site.WaitFor)
-	cause := func(err error) remote.Cause { return causeOf(f.queue, err) }
+	cause := func(err error) remote.Cause { return services.CauseOf(f.queue, err) }
 	var pauses remote.Backoff
 	for reading.Err() == nil {
 		var consumer Consumer
@@ -108,7 +109,7 @@ func (f *feed) run(lifetime, reading context.Context, request Subscription) erro
 		b, err := f.consume(lifetime, reading, consumer, request.Window)
 		switch {
 		case reading.Err() != nil:
-		case isFinal(err):
+		case services.IsFinal(err):
 			return fmt.Errorf("read %v: %w", f.queue, err)
 		case errors.Is(err, errRetired):
 			request.Window = b.nextWindow

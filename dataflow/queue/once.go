@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/internal/services"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
@@ -15,20 +16,7 @@ func dropRepeats[T any](
 ) dataflow.Stream[Message[T]] {
 	keyed := dataflow.KeyBy(all, source.Name+"-ids", func(Message[T]) int { return 0 })
 	newDeduper := func() *deduper[T] { return &deduper[T]{ids: newSeenIDs(within)} }
-	return dataflow.Process(keyed, source.Name+onceSuffix, newDeduper, followAliases(source))
-}
-
-const onceSuffix = "-once"
-
-// followAliases lets the IDs follow a source that is renamed.
-//
-//go:noinline
-func followAliases(source *plan.Step) dataflow.Option {
-	return func(s *plan.Step) {
-		for _, old := range source.Aliases {
-			s.Aliases = append(s.Aliases, old+onceSuffix)
-		}
-	}
+	return dataflow.Process(keyed, source.Name+"-once", newDeduper, services.FollowAliases(source, "-once"))
 }
 
 type deduper[T any] struct {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/format"
+	"github.com/flyball-stream/flyball/dataflow/internal/services"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
@@ -43,11 +44,7 @@ func Read[T any](
 ) dataflow.Stream[Message[T]] {
 	s := &typedSource[T]{source: newSource(g, name, from, f), format: f}
 	var step *plan.Step
-	opts = append(opts[:len(opts):len(opts)], func(r *dataflow.Reading[Message[T]]) error {
-		step = r.Step
-		return nil
-	})
-	all := dataflow.Read(g, name, s, opts...)
+	all := dataflow.Read(g, name, s, services.KeepStep(opts, &step)...)
 	if s.dedupeWithin == 0 {
 		return all
 	}

@@ -24,7 +24,9 @@ func TestMistakes(t *testing.T) {
 		return func(g *dataflow.Graph) { dataflowtest.Collect(queue.ReadJSON(g, "in", from, opts...), "out") }
 	}
 	write := func(to queue.Target, opts ...queue.WriteOption) func(*dataflow.Graph) {
-		return func(g *dataflow.Graph) { queue.WriteJSON(dataflowtest.FromSlice(g, "in", []int{1}), "out", to, opts...) }
+		return func(g *dataflow.Graph) {
+			queue.WriteJSON(dataflowtest.FromSlice(g, "in", []int{1}), "out", to, opts...)
+		}
 	}
 	b := &broker{}
 	for i, c := range []struct {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/services"
 	"github.com/flyball-stream/flyball/dataflow/internal/trouble"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remote"
@@ -86,7 +87,7 @@ func (s *sender) publish(ctx context.Context, messages []Outgoing, isRestored bo
 			return nil
 		}
 		return err
-	}, func(err error) remote.Cause { return causeOf(s.target, err) })
+	}, func(err error) remote.Cause { return services.CauseOf(s.target, err) })
 	if err != nil {
 		return fmt.Errorf("publish to %v: %w", s.target, err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/durable"
 	"github.com/flyball-stream/flyball/dataflow/format"
+	"github.com/flyball-stream/flyball/dataflow/internal/services"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
@@ -56,13 +57,7 @@ var _ interface {
 //go:noinline
 func newSource(g *dataflow.Graph, name string, from Queue, f any) *source {
 	g.Need(name, "queue", from)
-	if g.Need(name, "format", f) {
-		if c, ok := operator.As[format.Checker](f); ok {
-			if err := c.CheckDecode(); err != nil {
-				g.Fail(name, err)
-			}
-		}
-	}
+	services.NeedFormat(g, name, f, format.Checker.CheckDecode)
 	return &source{queue: from, format: f, window: defaultWindow}
 }
 
@@ -151,10 +146,10 @@ func (s *source) Check(ctx context.Context, t operator.Trial) error {
 	if err := checkPositions(t.Positions); err != nil {
 		return err
 	}
-	if err := checkFormat(ctx, t, s.format); err != nil || t.IsRepeated {
+	if err := services.CheckFormat(ctx, t, s.format); err != nil || t.IsRepeated {
 		return err
 	}
-	return s.checkStart(ctx, trialSite(t))
+	return s.checkStart(ctx, services.TrialSite(t))
 }
 
 // checkPositions returns an error if another kind of source has written the positions.

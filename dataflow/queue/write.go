@@ -10,7 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/internal/render"
-	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/internal/services"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -94,13 +94,7 @@ func newDestination(
 ) (d *destination, others []dataflow.Option) {
 	d = &destination{target: to, format: f}
 	g.Need(name, "target", to)
-	if g.Need(name, "format", f) {
-		if c, ok := operator.As[format.Checker](f); ok {
-			if err := c.CheckAppend(); err != nil {
-				g.Fail(name, err)
-			}
-		}
-	}
+	services.NeedFormat(g, name, f, format.Checker.CheckAppend)
 	for _, o := range opts {
 		if own, ok := o.(writeOption); ok {
 			own(d)

@@ -25,9 +25,10 @@ var errorTextReaders = map[string]string{
 	"volume.isAny":              "Badger",
 
 	// These work with any wording.
-	"node.remainingWork": "joins lines",
-	"operator.Redact":    "finds the whole text of a wrapped error",
-	"replica.ShouldLog":  "drops digits, to tell a repeated log entry",
+	"drivertest.WantError": "only tests call it",
+	"node.remainingWork":   "joins lines",
+	"operator.Redact":      "finds the whole text of a wrapped error",
+	"replica.ShouldLog":    "drops digits, to tell a repeated log entry",
 }
 
 // checkErrorText keeps the product from deciding by the text of an error, which a new wording would break in silence.

@@ -26,7 +26,7 @@ var layers = []row{
 	{"dataflow/kafka/transactions", "dataflow/kafka cluster",
 		"commands of a connector are apart from it, for programs without a command line"},
 	{"dataflow/postgres/internal/pgtest", "test/kit/...", "only tests import it"},
-	{"dataflow/brokers/internal/drivertest", "dataflow/... actors/... cluster test/kit/...", "only tests import it"},
+	{"dataflow/brokers/internal/drivertest", "dataflow/... test/kit/...", "only tests import it"},
 	{"dataflow/...", "dataflow/...", "what the user says does not depend on how it is run"},
 	{"governor/...", "governor/... dataflow/heap dataflow/invariants", "regulation knows no plan, task or message"},
 	{"actors/stats", "dataflow/... governor/...", "what was measured is judged without what measured it"},

@@ -106,6 +106,28 @@ var phrases = []struct{ inGo, inSQL string }{
 	{"; a number without a unit counts nanoseconds, so write %d*time.Second if you mean seconds",
 		"; check its unit%.0s"},
 
+	// NATS and queues.
+	{"use the option nats.SkipExpired", "set skip_expired = true"},
+	{"pass Server.Consumer to queue.Read", "name it in the option consumer"},
+	{"give each record a subject with queue.Route", "give each row a subject with the option topic_column"},
+	{"use the option queue.Deduplicate", "set deduplicate"},
+	{"the option queue.Deduplicate", "the option deduplicate"},
+	{"option Deduplicate", "option deduplicate"},
+	{"take it from the body with queue.DeduplicateBy", "take it from the row with the option id_columns"},
+	{"option Window", "option window"},
+	{"option MaxBehind", "option disorder"},
+	{"use the option queue.AllowGaps", "set allow_gaps = true"},
+	{"use the option queue.AllowRepeats", "set allow_repeats = true"},
+	{"use the option queue.ConsumersDeduplicate", "set consumers_deduplicate = true"},
+	{"with Topics.Unsubscribe", "with the option unsubscribe"},
+
+	// MySQL and SQLite.
+	{"Target.Create", "create = 'table'"},
+	{"sqldb.KeepOthers", "others = 'keep'"},
+	{"the field Others of the target to sqldb.DeleteOthers if only this sink writes to it, or to sqldb.KeepOthers",
+		"others = 'delete' if only this sink writes to it, or others = 'keep'"},
+	{"name this job with -job or Config.Name", "name this job with -job"},
+
 	// Files.
 	{", or say that each has its own (file.Local, file.ReadLocal)", ", or say that each has its own (local = true)"},
 	{"file.Encoding", "the option encoding"},
