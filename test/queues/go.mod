@@ -80,8 +80,8 @@ require (
 	google.golang.org/protobuf v1.36.12 // indirect
 )
 
-replace github.com/flyball-stream/flyball => ../..
-
-replace github.com/flyball-stream/flyball/dataflow/nats => ../../dataflow/nats
-
-replace github.com/flyball-stream/flyball/dataflow/brokers => ../../dataflow/brokers
+replace (
+	github.com/flyball-stream/flyball => ../..
+	github.com/flyball-stream/flyball/dataflow/brokers => ../../dataflow/brokers
+	github.com/flyball-stream/flyball/dataflow/nats => ../../dataflow/nats
+)
