@@ -2,6 +2,7 @@ package sqldb
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -29,6 +30,7 @@ func entryID(state, step string) string { return state + "/" + step }
 
 // createOwnTables creates the ledger and the spill. MySQL would commit an open transaction for that.
 func createOwnTables(ctx context.Context, c *conn) error {
+	var denials []error
 	for _, t := range [][2]string{
 		{ledger, "target " + c.idType + " NOT NULL, checkpoint BIGINT NOT NULL DEFAULT 0, " +
 			"fill BIGINT NOT NULL DEFAULT 0, layout " + c.types[text]},
@@ -43,12 +45,12 @@ func createOwnTables(ctx context.Context, c *conn) error {
 		}
 		statement := c.create(t[0], "id "+c.idType+" NOT NULL PRIMARY KEY, "+t[1])
 		if err := c.exec(ctx, statement); classOf(err) == lasting {
-			return fmt.Errorf("%w; let another user run: %s", err, statement)
+			denials = append(denials, fmt.Errorf("%w; let another user run: %s", err, statement))
 		} else if err != nil {
 			return err
 		}
 	}
-	return nil
+	return errors.Join(denials...)
 }
 
 // readEntry returns an entry, which need not exist. Suffix ends the query.
@@ -111,7 +113,7 @@ type turn struct {
 	checkpoint, previous uint64
 	fill                 operator.Fill
 	layout               layout
-	// isFirstResult says that no earlier checkpoint of the flow has rows, so this one has all.
+	// isFirstResult says that the flow has no earlier rows, unless the entry has them.
 	isFirstResult bool
 }
 
@@ -131,11 +133,10 @@ func (s *sink) admit(e entry, t turn) error {
 			table, e.checkpoint, t.checkpoint))
 	case e.checkpoint < t.previous:
 		return operator.Differs(lacks(table, t.previous))
-	case t.fill.ID != 0 && int64(t.fill.ID) != e.fill: // all rows are still to come
-		return nil
-	case e.fill == 0 && s.replaces() && !t.isFirstResult:
+	case s.replaces() && !t.isFirstResult && (e.checkpoint == 0 || e.fill == 0 && t.fill.ID == 0):
+		// The table has never been emptied, and may have rows that this step has written under another name.
 		return operator.Differs("table " + table + " may have rows from before the sink")
-	case e.layout == "":
+	case e.layout == "", t.fill.ID != 0 && int64(t.fill.ID) != e.fill: // all rows are still to come
 		return nil
 	}
 	if was, err := parseLayout([]byte(e.layout)); err != nil || !was.covers(t.layout) {
