@@ -27,7 +27,9 @@ func dialMQTT(ctx context.Context, address string) (client, error) {
 	return c, err
 }
 
-func (c *mqttClient) connect(ctx context.Context, request *paho.Connect, receive func(*paho.Publish)) (*paho.Client, error) {
+func (c *mqttClient) connect(
+	ctx context.Context, request *paho.Connect, receive func(*paho.Publish),
+) (*paho.Client, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", c.address)
 	if err != nil {
 		return nil, err
@@ -62,29 +64,24 @@ func (c *mqttClient) declare(ctx context.Context, name string, isForFlow bool) e
 	return errors.Join(err, p.Disconnect(&paho.Disconnect{}))
 }
 
-// publish repeats the first message until the topic has a subscriber, since the broker drops it before. It waits only
-// for that and the last message, because a broker confirms in order.
+// publish retains the event 0, which a flow thus gets once, whether it subscribes before or after. It waits only for
+// the last message, because a broker confirms in order.
 func (c *mqttClient) publish(ctx context.Context, name string, messages []message) error {
-	for i := 0; i < len(messages); {
-		m := messages[i]
-		p := &paho.Publish{Topic: name, QoS: 1, Payload: m.Body, Properties: &paho.PublishProperties{}}
+	for i, m := range messages {
+		p := &paho.Publish{
+			Topic: name, QoS: 1, Retain: m.ID == idOf(0), Payload: m.Body, Properties: &paho.PublishProperties{},
+		}
 		p.Properties.User.Add(mqttID, m.ID)
 		for k, v := range m.Header {
 			p.Properties.User.Add(k, v)
 		}
 		var options paho.PublishOptions
-		if i > 0 && i < len(messages)-1 {
+		if i < len(messages)-1 {
 			options.Method = paho.PublishMethod_AsyncSend
 		}
-		response, err := c.publisher.PublishWithOptions(ctx, p, options)
-		if err != nil {
+		if _, err := c.publisher.PublishWithOptions(ctx, p, options); err != nil {
 			return err
 		}
-		if i == 0 && response.ReasonCode == packets.PubackNoMatchingSubscribers {
-			time.Sleep(10 * time.Millisecond)
-			continue
-		}
-		i++
 	}
 	return nil
 }

@@ -120,12 +120,12 @@ func (c child) trace(g *dataflow.Graph, in dataflow.Stream[received]) dataflow.S
 	})
 }
 
-// drain passes whole messages through a slow step to the broker. It traces every hundredth, and the last.
+// drain passes whole messages to a slow step in another task, and every hundredth on to the trace and the broker.
 func (c child) drain() *dataflow.Flow {
 	return dataflow.Define("suite", dataflow.AtLeastOnce, func(g *dataflow.Graph, _ struct{}) {
 		slow := dataflow.Filter(dataflow.Rebalance(c.Place.read(g, c.Reading)), "slow", func(m received) bool {
 			time.Sleep(c.Pause)
-			return m.Body.N%100 == 0 || m.Body.N == c.Backlog
+			return m.Body.N%100 == 0
 		})
 		c.trace(g, slow)
 		queue.WriteJSON(slow, "out", c.Place.row().target(c.Place))

@@ -50,7 +50,9 @@ func TestMessages(t *testing.T) {
 		for i := range sent {
 			sent[i].Header = map[string]string{"Shop": "Zürich " + strconv.Itoa(i)}
 		}
-		o.send(sent...)
+		o.send(sent[0])
+		got.await(j, 1)
+		o.send(sent[1:]...)
 		all := got.await(j, len(sent))
 		j.stop()
 
@@ -70,7 +72,8 @@ func TestAcknowledgements(t *testing.T) {
 		config := cluster.Config{State: t.TempDir(), Interval: 24 * time.Hour}
 		var first, second, third tap[received]
 		j := startJob(t, config, func(g *dataflow.Graph) { first.attach(o.read(g, reading{}), "see") })
-		o.fill(o.In, 0, 100, 0)
+		o.begin(j, &first)
+		o.fill(o.In, 1, 100, 0)
 		first.await(j, 100)
 		o.send(message{ID: "torn", Body: []byte(`{"N":`)})
 		if err := j.Wait(); err == nil || !strings.Contains(err.Error(), `{\"N\":`) {
@@ -108,7 +111,8 @@ func TestAcknowledgedWhileRunning(t *testing.T) {
 		j := startJob(t, cluster.Config{State: t.TempDir(), Interval: 200 * time.Millisecond}, func(g *dataflow.Graph) {
 			got.attach(o.read(g, reading{}), "see")
 		})
-		o.fill(o.In, 0, 10, 0)
+		o.begin(j, &got)
+		o.fill(o.In, 1, 10, 0)
 		got.await(j, 10)
 		until(t, j.ended, "the acknowledgements", func() (bool, any) {
 			n := j.gauge("unacknowledged")

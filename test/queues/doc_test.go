@@ -1,7 +1,7 @@
 // Package queues runs one suite against the connectors of all message brokers, on real servers. It is a module of its
 // own, because no connector may require another.
 //
-// The other side of each test publishes and consumes with the broker's bare client, and shares no code with a connector.
+// The other side of each test publishes and consumes with the broker's bare client, which shares no code with ours.
 //
 //	go test -C test/queues .                                  # conformance, and a few faults
 //	go test -C test/queues -run Faults -v . -long -seed 2     # 30 faults for each connector and guarantee

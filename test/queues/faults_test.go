@@ -28,9 +28,9 @@ type fault struct {
 }
 
 var (
-	kill         = fault{"kill", func(r *trial) func() { return r.restart(syscall.SIGKILL, r.parallelism) }}
-	newScale     = fault{"restart at another scale", func(r *trial) func() { return r.restart(syscall.SIGTERM, r.otherScale()) }}
-	killAndScale = fault{"kill, and another scale", func(r *trial) func() { return r.restart(syscall.SIGKILL, r.otherScale()) }}
+	kill         = fault{"kill", func(r *trial) func() { return r.restart(syscall.SIGKILL, false) }}
+	stopAndScale = fault{"stop, and another scale", func(r *trial) func() { return r.restart(syscall.SIGTERM, true) }}
+	killAndScale = fault{"kill, and another scale", func(r *trial) func() { return r.restart(syscall.SIGKILL, true) }}
 	rescale      = fault{"live rescale", func(r *trial) func() { return r.rescale }}
 	stopServer   = fault{"restart of the server", func(r *trial) func() { return r.restartServer(false) }}
 	killServer   = fault{"crash of the server", func(r *trial) func() { return r.restartServer(!r.needsStop) }}
@@ -44,14 +44,14 @@ var (
 // schedule returns the faults of one process with a state directory, and those of replicas with a bucket.
 func (r *trial) schedule() (alone, replicas []fault) {
 	if !long.All() {
-		others := []fault{rescale, newScale}
+		others := []fault{rescale, stopAndScale}
 		if r.server != nil {
 			others = []fault{killServer}
 		}
 		return []fault{kill, others[r.rand.IntN(len(others))]}, []fault{handOver}
 	}
 	alone = []fault{
-		kill, kill, kill, kill, kill, newScale, killAndScale, killAndScale, rescale, rescale, rescale,
+		kill, kill, kill, kill, kill, stopAndScale, killAndScale, killAndScale, rescale, rescale, rescale,
 		stopServer, stopServer, killServer, killServer, stall, stall,
 	}
 	replicas = []fault{
@@ -93,7 +93,7 @@ func TestFaults(t *testing.T) {
 	together(t, variants, func(t *testing.T, v variant) {
 		r := newTrial(t, v)
 		alone, replicas := r.schedule()
-		r.leader = r.start()
+		r.begin()
 		r.suffer(alone)
 		r.useBucket()
 		r.suffer(replicas)
@@ -123,7 +123,7 @@ func (r *trial) suffer(faults []fault) {
 	for _, f := range faults {
 		strike := f.prepare(r)
 		inFlight, began := r.load(), time.Now()
-		r.t.Logf("%s: %s at event %d, with %d in flight", r.name, f.name, r.published, inFlight)
+		r.t.Logf("%s at event %d, with %d in flight", f.name, r.published, inFlight)
 		strike()
 		r.publish(1)
 		r.catchUp()
@@ -159,16 +159,18 @@ func (r *trial) finish(faults int) {
 		r.t.Errorf("sink: %d messages are repeated", republished)
 	}
 	traced, _ := r.traced()
-	r.t.Logf("%d faults, %d events, none lost; %d processed again, %d repeated in files, %d repeated by the sink",
-		faults, r.published, traced-r.published, repeats, republished)
+	r.t.Logf("%s: %d faults, %d events, none lost; %d processed again, %d repeated in files, %d by the sink",
+		r.t.Name(), faults, r.published, traced-r.published, repeats, republished)
 }
 
 func (r *trial) otherScale() int { return 1 + (r.parallelism+r.rand.IntN(2))%3 }
 
-func (r *trial) restart(signal syscall.Signal, parallelism int) func() {
+func (r *trial) restart(signal syscall.Signal, rescales bool) func() {
 	return func() {
 		r.end(r.leader, signal)
-		r.parallelism = parallelism
+		if rescales {
+			r.parallelism = r.otherScale()
+		}
 		r.leader = r.start()
 	}
 }
@@ -221,7 +223,7 @@ func (r *trial) stallLeader() func() {
 		r.load()
 		r.signal(old, syscall.SIGCONT)
 		r.publish(trialWindow)
-		r.awaitStandby(old)
+		r.await("the old leader to stand by", func() (bool, any) { return r.standsBy(old), nil })
 		r.end(old, syscall.SIGTERM)
 	}
 }

@@ -104,6 +104,13 @@ func (p *tap[T]) await(j *job, n int) (records []T) {
 	return records
 }
 
+// begin publishes the event 0, and waits until the flow has it. MQTT drops other messages before it has subscribed.
+func (o *oracle) begin(j *job, got *tap[received]) {
+	o.t.Helper()
+	o.fill(o.In, 0, 1, 0)
+	got.await(j, 1)
+}
+
 // prime lets a flow read the event 0 and stop, so that any broker keeps further messages for it. It returns the
 // directory of its state.
 func (o *oracle) prime() (state string) {
@@ -111,8 +118,7 @@ func (o *oracle) prime() (state string) {
 	state = o.t.TempDir()
 	var got tap[received]
 	j := startJob(o.t, cluster.Config{State: state}, func(g *dataflow.Graph) { got.attach(o.read(g, reading{}), "see") })
-	o.fill(o.In, 0, 1, 0)
-	got.await(j, 1)
+	o.begin(j, &got)
 	j.stop()
 	return state
 }

@@ -5,6 +5,7 @@ package queues
 import (
 	"encoding/binary"
 	"encoding/json"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,6 +20,8 @@ type ledger struct {
 	t   testing.TB
 	dir string
 
+	entered, reached int64 // see traced
+
 	isRead  map[string]bool // by file
 	results []result
 	filed   map[int64]bool // the events of the results
@@ -29,22 +32,22 @@ func newLedger(t testing.TB) *ledger {
 	return &ledger{t: t, dir: t.TempDir(), isRead: map[string]bool{}, filed: map[int64]bool{}}
 }
 
-// traced returns how often an event has entered the flow, and the latest of them or -1.
-func (l *ledger) traced() (n, latest int64) {
-	f, err := os.Open(filepath.Join(l.dir, "trace"))
+// traced returns how often an event has entered the flow, and the number after the highest of them.
+func (l *ledger) traced() (n, end int64) {
+	f, err := os.OpenFile(filepath.Join(l.dir, "trace"), os.O_RDONLY|os.O_CREATE, 0o600)
 	if err != nil {
-		return 0, -1
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil || info.Size() < 8 {
-		return 0, -1
-	}
-	var last [8]byte
-	if _, err := f.ReadAt(last[:], info.Size()/8*8-8); err != nil {
 		l.t.Fatal(err)
 	}
-	return info.Size() / 8, int64(binary.LittleEndian.Uint64(last[:]))
+	defer f.Close()
+	news, err := io.ReadAll(io.NewSectionReader(f, 8*l.entered, 1<<40))
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	for ; len(news) >= 8; news = news[8:] {
+		l.entered++
+		l.reached = max(l.reached, int64(binary.LittleEndian.Uint64(news))+1)
+	}
+	return l.entered, l.reached
 }
 
 // update reads the new files, and returns the number of events that have a result.

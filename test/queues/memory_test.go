@@ -48,11 +48,10 @@ func TestMemory(t *testing.T) {
 func checkBound(t *testing.T, c child) {
 	l := newLedger(t)
 	c.Dir = l.dir
-	began := time.Now()
 	p := process.Start(t, c, time.Hour)
 	until(t, nil, "the end of the backlog", func() (bool, any) {
-		n, latest := l.traced()
-		return latest == c.Backlog || p.Ended(), n
+		n, end := l.traced()
+		return n >= c.Backlog/100 && end > c.Backlog || p.Ended(), n
 	})
 	_ = p.Signal(syscall.SIGTERM) // it may have failed
 	var r report
@@ -65,11 +64,8 @@ func checkBound(t *testing.T, c child) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("highest resident memory %d MiB, bound %d MiB, in %v", r.Peak>>20, bound>>20, time.Since(began).Round(time.Second))
+	t.Logf("highest resident memory %d MiB, bound %d MiB", r.Peak>>20, bound>>20)
 	if r.Peak == 0 || r.Peak > int64(bound) {
 		t.Errorf("the memory is not within the bound:\n%s", p.Stderr)
-	}
-	if n, _ := l.traced(); n < c.Backlog/100 {
-		t.Errorf("got %d of every hundredth message, want %d", n, c.Backlog/100)
 	}
 }

@@ -58,6 +58,17 @@ func (r *trial) start() *replica {
 	return p
 }
 
+// begin starts the first process, and waits until it has subscribed.
+func (r *trial) begin() {
+	r.t.Helper()
+	r.leader = r.start()
+	r.publish(1)
+	r.await("the first event", func() (bool, any) {
+		n, _ := r.traced()
+		return n > 0, nil
+	})
+}
+
 // end ends a process with SIGTERM or SIGKILL.
 func (r *trial) end(p *replica, signal syscall.Signal) {
 	r.t.Helper()
@@ -133,29 +144,30 @@ func (r *trial) load() (inFlight int64) {
 		first := r.published
 		r.publish(1 + r.rand.Int64N(2*trialWindow))
 		r.await("a new event in the flow", func() (bool, any) {
-			n, latest := r.traced()
-			return latest >= first, n
+			n, end := r.traced()
+			return end > first, n
 		})
-		_, latest := r.traced()
-		inFlight = max(0, latest+1-r.update())
+		inFlight = max(0, r.reached-r.update())
 	}
 	return inFlight
 }
 
-// standBy starts a second replica, and waits until it stands by.
+// standBy starts a second replica, and returns the one that stands by. A busy machine may cost the leader its lease.
 func (r *trial) standBy() *replica {
 	r.t.Helper()
 	p := r.start()
-	r.awaitStandby(p)
+	r.await("a standby", func() (bool, any) {
+		if r.standsBy(r.leader) {
+			p, r.leader = r.leader, p
+		}
+		return r.standsBy(p), nil
+	})
 	return p
 }
 
-func (r *trial) awaitStandby(p *replica) {
-	r.t.Helper()
-	r.await("a standby", func() (bool, any) {
-		text, _ := r.command("why", "-http", p.http)
-		return strings.Contains(strings.ToLower(text), "standing by"), nil
-	})
+func (r *trial) standsBy(p *replica) bool {
+	text, _ := r.command("why", "-http", p.http)
+	return strings.Contains(strings.ToLower(text), "standing by")
 }
 
 // command runs a command of the flow's program.
