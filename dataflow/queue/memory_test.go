@@ -18,21 +18,22 @@ import (
 // RabbitMQ does. With one it does so only when that expires, as SQS does.
 type broker struct {
 	lease       time.Duration
+	ackTime     time.Duration
 	limit       int  // of unacknowledged messages, of which it does not tell
 	hidesOrder  bool // it does not tell of the leases of earlier consumers
 	hidesLength bool
 	confirms    bool // Publish tells which messages it has stored before an error
 
-	mu            sync.Mutex
-	messages      []*stored // not acknowledged
-	published     []queue.Outgoing
-	refusal       error // of all calls
-	dropsAcks     bool
-	failAfter     int // Publish fails once it has stored so many messages, unless that is 0
-	subscriptions []queue.Subscription
-	released      []string
-	extensions    int
-	open          int // consumers and publishers
+	mu             sync.Mutex
+	messages       []*stored // not acknowledged
+	published      []queue.Outgoing
+	refusal        error // of all calls
+	dropsAcks      bool
+	failAfter      int // Publish fails once it has stored so many messages, unless that is 0
+	subscriptions  []queue.Subscription
+	released       []string
+	extensions     int
+	open, mostOpen int // consumers and publishers
 }
 
 type stored struct {
@@ -92,6 +93,7 @@ func (b *broker) Subscribe(_ context.Context, s queue.Subscription) (queue.Consu
 		return nil, b.refusal
 	}
 	b.subscriptions, b.open = append(b.subscriptions, s), b.open+1
+	b.mostOpen = max(b.mostOpen, b.open)
 	c := &consumer{broker: b, window: min(s.Window, cmp.Or(b.limit, s.Window)), terms: queue.Terms{Lease: b.lease}}
 	if !b.hidesOrder && slices.ContainsFunc(b.messages, b.isLeased) {
 		c.terms.Disorder = b.lease
@@ -147,6 +149,7 @@ func (c *consumer) lend(limit int) (all []queue.Delivery, err error) {
 }
 
 func (c *consumer) Acknowledge(_ context.Context, receipts []any) error {
+	time.Sleep(c.ackTime)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.refusal != nil || c.dropsAcks {

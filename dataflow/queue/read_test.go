@@ -8,11 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/queue"
 	"github.com/flyball-stream/flyball/dataflow/window"
 )
@@ -194,11 +197,15 @@ var eventTime = dataflow.EventTime(func(m number) time.Time { return time.Unix(i
 // counting returns a flow that counts the messages in windows of ten seconds.
 func (b *bench) counting(opts ...dataflow.ReadOption[number]) *dataflow.Flow {
 	return define(dataflow.ExactlyOnce, func(g *dataflow.Graph) {
-		keyed := dataflow.KeyBy(queue.ReadJSON(g, "in", b.in, append(opts, once)...), "all", func(number) int { return 0 })
-		counts := dataflow.Aggregate(dataflow.Window(keyed, window.Tumbling(10*time.Second)), "count", agg.Count[number]())
-		sizes := dataflow.Map(counts, "sizes", func(r dataflow.Pane[int, int64]) int { return int(r.Value) })
-		dataflow.Write(sizes, "out", b.out.Sink())
+		b.countInWindows(queue.ReadJSON(g, "in", b.in, append(opts, once)...))
 	})
+}
+
+func (b *bench) countInWindows(messages dataflow.Stream[number]) {
+	keyed := dataflow.KeyBy(messages, "all", func(number) int { return 0 })
+	counts := dataflow.Aggregate(dataflow.Window(keyed, window.Tumbling(10*time.Second)), "count", agg.Count[number]())
+	sizes := dataflow.Map(counts, "sizes", func(r dataflow.Pane[int, int64]) int { return int(r.Value) })
+	dataflow.Write(sizes, "out", b.out.Sink())
 }
 
 // TestRedeliveryIsNotLate has the messages of a killed flow return behind newer ones.
@@ -280,19 +287,72 @@ func TestSourceOutages(t *testing.T) {
 	})
 }
 
-func TestRescaleRepeatsNothing(t *testing.T) {
-	onBench(t, &broker{}, func(b *bench) {
-		b.start(b.copying(dataflow.AtLeastOnce))
-		for i, parallelism := range []int{1, 3, 1, 2} {
-			b.in.addNumbers(100*i, 100*i+100)
-			time.Sleep(time.Second)
-			if _, err := b.job.Rescale(b.t.Context(), parallelism); err != nil {
-				b.t.Fatal(err)
-			}
+// slowCheckpoints makes each checkpoint take three seconds from its barrier to its end.
+func (b *bench) slowCheckpoints() {
+	b.config.Faults = func(point string) {
+		if point == env.BeforePublish {
+			time.Sleep(3 * time.Second)
 		}
+	}
+}
+
+func TestMessagesBehindBarrierAreNotAcknowledged(t *testing.T) {
+	onBench(t, &broker{}, func(b *bench) {
+		b.slowCheckpoints()
+		b.in.addNumbers(0, 10)
+		b.start(b.copying(dataflow.AtLeastOnce))
 		time.Sleep(11 * time.Second)
-		b.wantOutput(numbers(0, 400))
-		b.wantUnacknowledged(0)
+		b.in.addNumbers(10, 15)
+		time.Sleep(4 * time.Second)
+		b.wantOutput(numbers(0, 10))
+		b.wantUnacknowledged(5)
+	})
+}
+
+// TestMoveKeepsOrder replaces the task of the source while its messages wait for their acknowledgement.
+func TestMoveKeepsOrder(t *testing.T) {
+	onBench(t, &broker{ackTime: time.Second}, func(b *bench) {
+		b.slowCheckpoints()
+		b.config.Parallelism = 1
+		b.start(b.copying(dataflow.AtLeastOnce, queue.Window[int](1000)))
+		b.in.addNumbers(0, 100)
+		time.Sleep(time.Second)
+		go func() {
+			for i := 100; i < 200; i++ {
+				time.Sleep(100 * time.Millisecond)
+				b.in.addNumbers(i, i+1)
+			}
+		}()
+		err := b.job.Move(b.t.Context(), actors.Change{Owners: func(p *plan.Plan, a *plan.Assignment) error {
+			a.Replace(p, a.Vertices[0].Tasks[0].ID, 0)
+			return nil
+		}})
+		if err != nil {
+			b.t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		b.wantOutput(numbers(0, 200))
+		b.in.with(func() {
+			if n := len(b.in.subscriptions); n != 2 || b.in.mostOpen != 1 {
+				b.t.Errorf("got %d consumers, and %d at a time; want 2 in turn", n, b.in.mostOpen)
+			}
+		})
+	})
+}
+
+// TestFullWindowIsNotIdle has a second source that is far ahead in event time.
+func TestFullWindowIsNotIdle(t *testing.T) {
+	onBench(t, &broker{}, func(b *bench) {
+		b.slowCheckpoints()
+		ahead := &broker{}
+		ahead.add("", 100)
+		b.in.addNumbers(0, 30)
+		b.start(define(dataflow.AtLeastOnce, func(g *dataflow.Graph) {
+			slow := queue.ReadJSON(g, "in", b.in, eventTime, queue.Window[int](4), dataflow.Idle[number](time.Second))
+			b.countInWindows(dataflow.Union(slow, "both", queue.ReadJSON(g, "ahead", ahead, eventTime)))
+		}))
+		time.Sleep(2 * time.Minute)
+		b.wantOutput([]int{10, 10, 10})
 	})
 }
 

@@ -19,7 +19,7 @@ type session struct {
 
 	ctx     context.Context
 	end     context.CancelCauseFunc
-	calls   sync.Mutex    // held during all calls of the consumer but Receive
+	calls   chan struct{} // has an element during all calls of the consumer but Receive
 	hasRoom chan struct{} // wakes receive
 }
 
@@ -30,7 +30,7 @@ var errRetired = errors.New("the consumer makes way for one with another window"
 const slowPoll = 5 * time.Second
 
 func newSession(lifetime context.Context, f *feed, c Consumer) *session {
-	s := &session{feed: f, consumer: c, hasRoom: make(chan struct{}, 1)}
+	s := &session{feed: f, consumer: c, calls: make(chan struct{}, 1), hasRoom: make(chan struct{}, 1)}
 	s.ctx, s.end = context.WithCancelCause(lifetime)
 	return s
 }
@@ -53,8 +53,8 @@ func (s *session) run(reading context.Context, lease time.Duration) error {
 	<-s.ctx.Done()
 	group.Wait()
 
-	s.calls.Lock()
-	defer s.calls.Unlock()
+	s.calls <- struct{}{}
+	defer func() { <-s.calls }()
 	_ = s.consumer.Close() // the broker repeats what it has not been told
 	return context.Cause(s.ctx)
 }
@@ -93,8 +93,8 @@ func (s *session) receive(reading context.Context) error {
 
 // call makes a call of the consumer in its turn, unless the session has ended.
 func (s *session) call(f func(context.Context) error) error {
-	s.calls.Lock()
-	defer s.calls.Unlock()
+	s.calls <- struct{}{}
+	defer func() { <-s.calls }()
 	if s.ctx.Err() != nil {
 		return nil
 	}
