@@ -32,7 +32,8 @@
 //   - source: [Buffered], [CachedLister], [Catcher], [Checker], [Committer], [Describer], [Endless], [Forgetter],
 //     [Keeper], [Loader], [Located], [Omitter], [Pacer], [Poller], [Pruner], [Redeliverer], [Rereader], [Reserver],
 //     [ResourceReader], [Restorer], [Resumer], [Rewinder], [SplitDescriber], [Starter], [Unordered]
-//   - reader: [Acknowledger], [Advancer], [Continuer], [Reopener], [Urger], [WatermarkHolder], and a method Origin() Origin
+//   - reader: [Acknowledger], [Advancer], [Continuer], [Reopener], [Urger], [WatermarkHolder], and a method
+//     Origin() Origin
 //   - sink: [Backlogger], [Buffered], [Checker], [Claimer], [CommitCoster], [Describer], [Expirer], [Forgetter],
 //     [GroupCommitter], [GroupMember], [Keeper], [Located], [Progressor], [Repeater], [ResourceWriter], [Sharded],
 //     [Starter], [TokenChecker]

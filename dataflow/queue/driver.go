@@ -44,11 +44,11 @@ type Subscription struct {
 // A Consumer receives the messages of a [Queue] on one connection.
 //
 // Receive runs at the same time as the other methods, which do not overlap each other. Each must return when its
-// context ends. Close is called last. The broker must then deliver again what has not been acknowledged.
+// context ends. Close is called last. The broker must then deliver the unacknowledged messages again.
 type Consumer interface {
-	// Terms returns what the broker has granted.
+	// Terms returns the limits that the broker has set.
 	Terms() Terms
-	// Receive waits for a message, and returns it with those that are at hand, up to limit in all. It may return none.
+	// Receive waits for a message, and returns up to limit messages without waiting for more. It may return none.
 	Receive(ctx context.Context, limit int) ([]Delivery, error)
 	// Acknowledge tells the broker to forget messages. It gets the oldest receipts that have not been acknowledged, in
 	// the order of Receive. It should return only when the broker has them, because Close may follow.
@@ -86,17 +86,17 @@ type Delivery struct {
 	Header      map[string]string
 	Redelivered bool
 	Body        []byte
-	// Receipt identifies the delivery to its consumer. It is kept until the acknowledgement, so it must not refer to the
-	// body.
+	// Receipt identifies the delivery to its consumer. It is kept until the acknowledgement, so it must not refer to
+	// the body.
 	Receipt any
 }
 
 // A Releaser is a [Queue] whose broker keeps a session or a group for each [Subscription.Name], in which messages pile
 // up.
 type Releaser interface {
-	// Release deletes what the broker keeps for a name, if anything. It is called when no run will resume from the state.
+	// Release deletes the session or group, if it exists. It is called when no run will resume from the state.
 	Release(ctx context.Context, name string) error
-	// Reserved names what the broker keeps, and says how to delete it by hand. It must not do I/O.
+	// Reserved names the session or group, and says how to delete it by hand. It must not do I/O.
 	Reserved(name string) string
 }
 

@@ -45,7 +45,9 @@ func ExampleReadJSON() {
 
 	runUntilEmpty(orders, func(g *dataflow.Graph) {
 		messages := queue.ReadJSON(g, "orders", orders, queue.Deduplicate[Order](time.Hour))
-		lines := dataflow.Map(messages, "describe", func(m queue.Message[Order]) string { return m.ID + " " + m.Body.Item })
+		lines := dataflow.Map(messages, "describe", func(m queue.Message[Order]) string {
+			return m.ID + " " + m.Body.Item
+		})
 		file.WriteLines(lines, "out", "-")
 	})
 	// Output:
@@ -63,7 +65,8 @@ func ExampleRead() {
 
 	runUntilEmpty(readings, func(g *dataflow.Graph) {
 		messages := queue.Read(g, "readings", readings, format.CSV[Reading]())
-		file.WriteJSON(dataflow.Map(messages, "bodies", func(m queue.Message[Reading]) Reading { return m.Body }), "out", "-")
+		bodies := dataflow.Map(messages, "bodies", func(m queue.Message[Reading]) Reading { return m.Body })
+		file.WriteJSON(bodies, "out", "-")
 	})
 	// Output:
 	// {"Sensor":"boiler","Celsius":71.5}

@@ -49,7 +49,7 @@ func startFeed(reading context.Context, s *source, request Subscription, taken u
 	turn := s.turn
 	go func() {
 		defer close(f.stopped)
-		// The reader before a move still has to acknowledge. A new consumer would make the broker repeat that.
+		// The reader before a move may still hold messages, which a new consumer would overtake.
 		select {
 		case turn <- struct{}{}:
 			defer func() { <-turn }()
@@ -116,7 +116,7 @@ func (f *feed) run(lifetime, reading context.Context, request Subscription) erro
 			f.site.Log.Info("changes the window to suit the size of messages", "window", request.Window)
 		default:
 			f.site.Count("reconnects", 1)
-			f.site.Log.Warn("lost the subscription; the broker repeats what was not acknowledged", "err", err)
+			f.site.Log.Warn("lost the subscription; the broker repeats unacknowledged messages", "err", err)
 			if time.Since(b.openedAt) > callTimeout {
 				pauses.Reset()
 			}
@@ -146,7 +146,7 @@ func (f *feed) consume(lifetime, reading context.Context, c Consumer, window int
 	return s.inbox, s.run(reading, terms.Lease)
 }
 
-// news is what a reader has to tell the engine.
+// news has the results of take that a reader reports to the engine.
 type news struct {
 	taken       int
 	isConnected bool
@@ -204,7 +204,7 @@ func (f *feed) await(ctx context.Context, due time.Time) error {
 	return ctx.Err()
 }
 
-// acknowledge acknowledges the deliveries up to a position. The broker repeats those of an earlier consumer anyway.
+// acknowledge acknowledges the deliveries up to a position. The broker repeats an earlier consumer's anyway.
 func (f *feed) acknowledge(ctx context.Context, taken uint64) error {
 	f.mu.Lock()
 	s := f.session

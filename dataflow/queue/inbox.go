@@ -5,7 +5,7 @@ import (
 	"unsafe"
 )
 
-// An inbox has the deliveries of one consumer from their arrival to their acknowledgement, and decides what to do next.
+// An inbox has the deliveries of one consumer from their arrival to their acknowledgement, and decides the next step.
 // It has no clock, lock or I/O.
 //
 // Deliveries are numbered on from the reader's position:
@@ -71,7 +71,9 @@ const (
 	growAfter = time.Minute
 )
 
-func newInbox(taken uint64, window, maxWindow, maxBytes int, terms Terms, patience time.Duration, now time.Time) *inbox {
+func newInbox(
+	taken uint64, window, maxWindow, maxBytes int, terms Terms, patience time.Duration, now time.Time,
+) *inbox {
 	b := &inbox{
 		window: window, maxWindow: maxWindow, maxBytes: maxBytes, terms: terms, openedAt: now, acked: taken,
 		backlog: UnknownBacklog, pace: pace{patience: patience, urged: taken},

@@ -18,7 +18,7 @@ import (
 // RabbitMQ does. With one it does so only when that expires, as SQS does.
 type broker struct {
 	lease       time.Duration
-	ackTime     time.Duration
+	closeTime   time.Duration
 	limit       int  // of unacknowledged messages, of which it does not tell
 	hidesOrder  bool // it does not tell of the leases of earlier consumers
 	hidesLength bool
@@ -149,7 +149,6 @@ func (c *consumer) lend(limit int) (all []queue.Delivery, err error) {
 }
 
 func (c *consumer) Acknowledge(_ context.Context, receipts []any) error {
-	time.Sleep(c.ackTime)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.refusal != nil || c.dropsAcks {
@@ -191,6 +190,7 @@ func (c *consumer) Backlog(context.Context) (n int64, err error) {
 }
 
 func (c *consumer) Close() error {
+	time.Sleep(c.closeTime)
 	c.with(func() {
 		c.open--
 		for _, m := range c.messages {

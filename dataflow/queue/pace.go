@@ -4,8 +4,8 @@ import "time"
 
 // A pace decides when a source asks for a commit, because the broker waits for acknowledgements. It has no clock.
 //
-// Some brokers have a lower limit than the window, and do not tell. A source would then read that many messages for each
-// checkpoint. So the pace looks for a count at which deliveries stop, and go on right after the acknowledgement.
+// Some brokers have a lower limit than the window, and do not tell. A source would then read that many messages for
+// each checkpoint. So the pace looks for a count at which deliveries stop, and go on right after the acknowledgement.
 type pace struct {
 	patience time.Duration // for which a message may wait for a commit; 0 means until the next checkpoint
 	urged    uint64        // deliveries up to the latest request

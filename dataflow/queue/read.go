@@ -23,7 +23,7 @@ type Message[T any] struct {
 	// Time is when it was published, or zero if the broker does not tell.
 	Time   time.Time
 	Header map[string]string
-	// Redelivered says that the broker has tried to deliver it before. That delivery may or may not have been committed.
+	// Redelivered says that the broker has tried to deliver it before. That delivery may have been committed.
 	Redelivered bool
 	Body        T
 }

@@ -311,7 +311,7 @@ func TestMessagesBehindBarrierAreNotAcknowledged(t *testing.T) {
 
 // TestMoveKeepsOrder replaces the task of the source while its messages wait for their acknowledgement.
 func TestMoveKeepsOrder(t *testing.T) {
-	onBench(t, &broker{ackTime: time.Second}, func(b *bench) {
+	onBench(t, &broker{closeTime: time.Second}, func(b *bench) {
 		b.slowCheckpoints()
 		b.config.Parallelism = 1
 		b.start(b.copying(dataflow.AtLeastOnce, queue.Window[int](1000)))

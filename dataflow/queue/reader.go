@@ -51,14 +51,16 @@ func (s *source) open(ctx context.Context, name string, offset []byte) (*reader,
 	if s.dedupeWithin > 0 {
 		s.site.Log.Info("drops repeated messages by their IDs", "within", s.dedupeWithin)
 	}
-	f := startFeed(ctx, s, Subscription{Name: name, IsResumed: p.hasSubscribed, Window: s.window, Site: s.site}, p.taken)
+	request := Subscription{Name: name, IsResumed: p.hasSubscribed, Window: s.window, Site: s.site}
+	f := startFeed(ctx, s, request, p.taken)
 	return &reader{feed: f, position: p, dedupeWithin: s.dedupeWithin, keepsLetters: s.keepsLetters}, nil
 }
 
 // read waits until there are deliveries or something to tell the engine.
 func (r *reader) read(ctx context.Context, in intake, decode decoder) error {
+	decodeAll := func(queued []Delivery) (int, error) { return r.decodeAll(queued, in, decode) }
 	for {
-		news, err := r.take(in.Polling(), func(queued []Delivery) (int, error) { return r.decodeAll(queued, in, decode) })
+		news, err := r.take(in.Polling(), decodeAll)
 		if err != nil {
 			return err
 		}

@@ -112,7 +112,7 @@ func (s *sender) connect(ctx context.Context) error {
 
 func (s *sender) disconnect() {
 	if s.publisher != nil {
-		_ = s.publisher.Close() // what it has not confirmed is sent again
+		_ = s.publisher.Close() // unconfirmed messages are sent again
 		s.publisher = nil
 	}
 }

@@ -55,7 +55,7 @@ func (s *session) run(reading context.Context, lease time.Duration) error {
 
 	s.calls <- struct{}{}
 	defer func() { <-s.calls }()
-	_ = s.consumer.Close() // the broker repeats what it has not been told
+	_ = s.consumer.Close() // the broker repeats unacknowledged messages
 	return context.Cause(s.ctx)
 }
 

@@ -21,7 +21,7 @@ const (
 	defaultWindow = 10_000
 	maxWindow     = 1<<16 - 1 // the limit of AMQP and MQTT
 
-	// The buffer of a source has between leastBuffer and mostBuffer bytes. As many again are left to the driver's client.
+	// The buffer of a source has between leastBuffer and mostBuffer bytes. As many again are left to the client.
 	leastBuffer, mostBuffer = 2 << 20, 16 << 20
 	// receiptBytes is the memory that the source and a client need for an unacknowledged message.
 	receiptBytes = 256
@@ -127,8 +127,8 @@ func (s *source) Start(ctx context.Context, site operator.Site) error {
 		return err
 	}
 	if hasTemporaryState(site) {
-		site.Log.Warn("the flow acknowledges messages, but keeps no state, so a stop or a crash loses what it has made " +
-			"of them so far; run it with -state")
+		site.Log.Warn("the flow acknowledges messages, but keeps no state, so a stop or a crash loses their part in " +
+			"open windows and totals; run it with -state")
 	}
 	return s.checkStart(ctx, site)
 }

@@ -15,7 +15,8 @@ import (
 
 func publishing(to queue.Target, n int, opts ...queue.WriteOption) *dataflow.Flow {
 	return define(dataflow.AtLeastOnce, func(g *dataflow.Graph) {
-		queue.WriteJSON(dataflowtest.FromSlice(g, "in", numbers(0, n), dataflow.ReadParallelism[int](1)), "out", to, opts...)
+		all := dataflowtest.FromSlice(g, "in", numbers(0, n), dataflow.ReadParallelism[int](1))
+		queue.WriteJSON(all, "out", to, opts...)
 	})
 }
 
@@ -82,7 +83,8 @@ func TestSinkOutage(t *testing.T) {
 				if repeats := wantPublished(b.t, b.in.sent(), 5000); repeats == 0 || repeats > 1000 {
 					b.t.Errorf("%d messages were repeated, want those of one call", repeats)
 				}
-				if hasWarned := strings.Contains(b.log.String(), "duplicate window of 1m"); hasWarned != (c.down > time.Minute) {
+				hasWarned := strings.Contains(b.log.String(), "duplicate window of 1m")
+				if hasWarned != (c.down > time.Minute) {
 					b.t.Errorf("the flow has warned of the duplicate window: %t", hasWarned)
 				}
 			})

@@ -22,7 +22,8 @@ func TestSpool(t *testing.T) {
 	dir, state, out := t.TempDir(), t.TempDir(), dataflowtest.NewCollected[int]()
 	flow := dataflow.Define("spool", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
 		messages := queue.ReadJSON(g, "in", connector.Spool(dir), queue.Deduplicate[int](time.Hour))
-		dataflow.Write(dataflow.Map(messages, "bodies", func(m queue.Message[int]) int { return m.Body }), "out", out.Sink())
+		bodies := dataflow.Map(messages, "bodies", func(m queue.Message[int]) int { return m.Body })
+		dataflow.Write(bodies, "out", out.Sink())
 	})
 	for _, first := range []int{0, 2} {
 		for n := first; n < first+4; n++ {

@@ -31,8 +31,8 @@
 //   - A flipped bit or a deleted volume heals after a scrub and a checkpoint, or with a stop.
 //   - No goroutine, open file or pending file is left, and no volume or pack that the checkpoints do not need.
 //
-// A source with the word Queue is that of package queue, with a broker that delivers again what has not been
-// acknowledged, and loses the last acknowledgements of each connection.
+// A source with the word Queue comes from package queue. Its broker delivers unacknowledged messages again, and
+// loses the last acknowledgements of each connection.
 //
 // The input has no late record, so any record that a step counts as late is a fault. A flow is drawn only if its
 // results depend neither on speed nor on parallelism; the model of each verb says when that is so.

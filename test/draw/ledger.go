@@ -44,7 +44,8 @@ func (l *ledger) resume(records, window int) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if n := l.offsets[0]; records < n {
-		return operator.Permanent(fmt.Errorf("the flow has %d records of the queue, but has acknowledged %d", records, n))
+		return operator.Permanent(fmt.Errorf("the flow has %d records of the queue, but has acknowledged %d",
+			records, n))
 	}
 	l.offsets[0] = max(l.offsets[0], records-window)
 	return nil

@@ -24,7 +24,8 @@ const lostAcknowledgements = 3
 // drawQueues turns some sources with one endless split into queues.
 func (d *drawing) drawQueues() {
 	for i, l := range d.Sources {
-		if l.Int("splits") > 1 || slices.ContainsFunc([]string{"files", "Retime", "MaxBehind"}, l.Has) || d.r.IntN(2) == 0 {
+		isUnfit := l.Int("splits") > 1 || slices.ContainsFunc([]string{"files", "Retime", "MaxBehind"}, l.Has)
+		if isUnfit || d.r.IntN(2) == 0 {
 			continue
 		}
 		words := append(without(l.Words, "Acknowledge", "Urgent", "Committed", "slow"), d.choose(queueOptions)...)

@@ -206,7 +206,8 @@ func (c *consumer) watchDrops(ctx context.Context) {
 		if m, ok := p.(*packets.Publish); ok {
 			if n, _ := strconv.ParseUint(string(m.Payload), 10, 64); n > 0 {
 				c.troubles.Renew(c.site, "drops",
-					fmt.Sprintf("the broker at %v has dropped messages for this or another client", c.topics.server.link()),
+					fmt.Sprintf("the broker at %v has dropped messages for this or another client",
+						c.topics.server.link()),
 					"raise its max_queued_messages above any backlog, and restart it to reset its count")
 			}
 		}

@@ -74,7 +74,8 @@ func TestRoundTrip(t *testing.T) {
 	f.Publish(f.to, messages)
 	drivertest.Must(t, f.Probe(f.from)) // it must not take the session
 	d := c.Want(drivertest.Numbers(0, 3000)...)[0]
-	if d.ID != "id-0" || d.Topic != f.Name || !d.Time.Equal(drivertest.Time) || !maps.Equal(d.Header, messages[0].Header) {
+	if d.ID != "id-0" || d.Topic != f.Name || !d.Time.Equal(drivertest.Time) ||
+		!maps.Equal(d.Header, messages[0].Header) {
 		t.Errorf("got %+v", d)
 	}
 	c.Ack(2000)

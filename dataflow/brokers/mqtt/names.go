@@ -38,8 +38,8 @@ func checkFilters(filters []string) error {
 		}
 		for _, other := range filters[:i] {
 			if overlap(unshared(filter), unshared(other)) {
-				return fmt.Errorf("the filters %q and %q overlap, so messages would come twice; use one that covers both",
-					other, filter)
+				return fmt.Errorf("the filters %q and %q overlap, so messages would come twice; use one that "+
+					"covers both", other, filter)
 			}
 		}
 	}

@@ -98,7 +98,8 @@ func (p *publisher) Publish(ctx context.Context, messages []queue.Outgoing) erro
 	return p.do(ctx, func() error {
 		for len(messages) > 0 {
 			n := min(len(messages), maxUnconfirmed)
-			if i := slices.IndexFunc(messages[:n], func(m queue.Outgoing) bool { return len(m.Body) > p.fits }); i >= 0 {
+			isLargest := func(m queue.Outgoing) bool { return len(m.Body) > p.fits }
+			if i := slices.IndexFunc(messages[:n], isLargest); i >= 0 {
 				n = max(1, i)
 			}
 			if err := p.publish(ctx, messages[:n]); err != nil {

@@ -142,7 +142,8 @@ func TestMistakes(t *testing.T) {
 func TestHeadersAsText(t *testing.T) {
 	f := shared(t, nil)
 	f.publish(amqp.Publishing{ReplyTo: "me", Timestamp: time.Unix(7, 0), Headers: amqp.Table{
-		"nil": nil, "bool": true, "int8": int8(-1), "int64": int64(1 << 62), "float": float32(0.1), "bytes": []byte("b"),
+		"nil": nil, "bool": true, "int8": int8(-1), "int64": int64(1 << 62), "float": float32(0.1),
+		"bytes":   []byte("b"),
 		"decimal": amqp.Decimal{Scale: 2, Value: -5}, "time": time.Unix(0, 0),
 		"table": amqp.Table{"list": []any{int32(1), []byte("b"), amqp.Decimal{Scale: 1, Value: 15}}},
 	}})

@@ -228,7 +228,8 @@ func (c *consumer) countSkipped(s *goredis.XInfoStream, g goredis.XInfoGroup) {
 
 func (c *consumer) countLost(n int64) {
 	if n > 0 {
-		c.site.LeaveOut("trimmed", n, "entries were trimmed or deleted before the flow had them; keep more of the stream")
+		c.site.LeaveOut("trimmed", n,
+			"entries were trimmed or deleted before the flow had them; keep more of the stream")
 	}
 }
 

@@ -84,7 +84,8 @@ func TestRoundTrip(t *testing.T) {
 	if n, err := c.Backlog(t.Context()); n != 602 {
 		t.Errorf("the backlog is %d, %v; want 602", n, err)
 	}
-	if all := c.Want(append(drivertest.Numbers(400, 1000), "", "last")...); !all[599].Redelivered || all[600].Redelivered {
+	all := c.Want(append(drivertest.Numbers(400, 1000), "", "last")...)
+	if !all[599].Redelivered || all[600].Redelivered {
 		t.Errorf("got %+v", all[599:])
 	}
 	c.Ack(602)

@@ -131,7 +131,8 @@ func (s Server) checkServer(ctx context.Context, c *connection, site operator.Si
 	}
 	major, _, _ := strings.Cut(info.Item("Server", "redis_version"), ".")
 	if n, err := strconv.Atoi(major); err == nil && n < 7 {
-		return operator.Permanent(fmt.Errorf("the server has version %d, which hides trimmed entries; want 7 or later", n))
+		return operator.Permanent(fmt.Errorf("the server has version %d, which hides trimmed entries; want 7 or later",
+			n))
 	}
 	if info.Item("Server", "redis_mode") == "sentinel" {
 		return operator.Permanent(errors.New("the server is a Sentinel; use an address that leads to the primary"))
@@ -146,7 +147,8 @@ func (s Server) checkServer(ctx context.Context, c *connection, site operator.Si
 	} else if sync := c.ConfigGet(ctx, "appendfsync").Val()["appendfsync"]; sync != "" && sync != "always" {
 		warn("loses its latest entries when its machine fails", "set appendfsync always")
 	}
-	if strings.HasPrefix(info.Item("Memory", "maxmemory_policy"), "allkeys") && info.Item("Memory", "maxmemory") != "0" {
+	evicts := strings.HasPrefix(info.Item("Memory", "maxmemory_policy"), "allkeys")
+	if evicts && info.Item("Memory", "maxmemory") != "0" {
 		warn("deletes whole streams when its memory is full", "set maxmemory-policy noeviction")
 	}
 	return nil

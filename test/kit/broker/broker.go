@@ -140,8 +140,8 @@ func (s *Server) Start() {
 		s.t.Fatal(err)
 	}
 	defer log.Close()
-	args := append([]string{"-c", guarded, "bash", script(s.t), "run", installation(), string(s.kind), s.Dir}, s.ports...)
-	cmd := exec.Command("bash", args...)
+	args := []string{"-c", guarded, "bash", script(s.t), "run", installation(), string(s.kind), s.Dir}
+	cmd := exec.Command("bash", append(args, s.ports...)...)
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, &syscall.SysProcAttr{Setpgid: true}
 	if _, err = cmd.StdinPipe(); err == nil {
 		err = cmd.Start()

@@ -113,7 +113,8 @@ type Consumer struct {
 func (s *Step) TrySubscribe(q queue.Queue) (*Consumer, error) {
 	ctx, cancel := context.WithCancel(s.context())
 	defer cancel()
-	c, err := q.Subscribe(ctx, queue.Subscription{Name: s.Name, IsResumed: s.isResumed, Window: s.Window, Site: s.Site()})
+	request := queue.Subscription{Name: s.Name, IsResumed: s.isResumed, Window: s.Window, Site: s.Site()}
+	c, err := q.Subscribe(ctx, request)
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/secret"
 )
 
-// A Scheme is that of a protocol's URLs. With an s at its end it demands TLS.
+// A Scheme describes the URLs of a protocol. Its name followed by an s demands TLS.
 type Scheme struct {
 	Name          string
 	Port, TLSPort string
@@ -119,8 +119,8 @@ func explainTLS(err error) error {
 			"parameter ca", err))
 	}
 	if e, ok := errors.AsType[*net.OpError](err); ok && e.Op == "remote error" {
-		return operator.Denied(fmt.Errorf("%w; give a certificate that the server trusts as the parameters cert and key",
-			err))
+		return operator.Denied(fmt.Errorf("%w; give a certificate that the server trusts as the parameters cert "+
+			"and key", err))
 	}
 	return nil
 }

@@ -32,7 +32,8 @@ func TestBadURLsAreRefusedAndNotShown(t *testing.T) {
 		if _, err := s.parse(); err == nil {
 			t.Fatalf("%q is accepted", url)
 		}
-		if _, err := s.Dial(t.Context()); !operator.IsPermanent(err) || strings.Contains(err.Error()+s.String(), "hush") {
+		_, err := s.Dial(t.Context())
+		if !operator.IsPermanent(err) || strings.Contains(err.Error()+s.String(), "hush") {
 			t.Errorf("%q is shown as %v, with the error %v", url, s, err)
 		}
 	}

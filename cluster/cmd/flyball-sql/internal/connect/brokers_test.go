@@ -39,7 +39,8 @@ var queueCases = map[string]queueCase{
 		p.must(err)
 		_, err = s.CreateConsumer(p.Context(), jetstream.ConsumerConfig{Durable: "c"})
 		p.must(err)
-		return fmt.Sprintf(`%s, stream = '%s', consumer = 'c'`, options, name), fmt.Sprintf(`%s, subject = '%s'`, options, name)
+		return fmt.Sprintf(`%s, stream = '%s', consumer = 'c'`, options, name),
+			fmt.Sprintf(`%s, subject = '%s'`, options, name)
 	},
 	"rabbitmq": func(p *place, name string) (source, sink string) {
 		url := "amqp://" + servers.Shared(p, servers.RabbitMQ)
@@ -58,7 +59,7 @@ var queueCases = map[string]queueCase{
 		host, port, _ := strings.Cut(address, ":")
 		subscribe := exec.Command(servers.Program(p, servers.Mosquitto, "mosquitto_sub"),
 			"-h", host, "-p", port, "-V", "5", "-i", name, "-c", "-x", "3600", "-q", "1", "-t", name, "-E")
-		p.must(subscribe.Run()) // the session keeps what is published before the source has subscribed
+		p.must(subscribe.Run()) // the session keeps messages until the source subscribes
 		options := fmt.Sprintf(`'mqtt', url = 'mqtt://%s', topic = '%s'`, address, name)
 		return fmt.Sprintf(`%s, client_id = '%s'`, options, name), options
 	},
@@ -116,7 +117,8 @@ func TestJetStream(t *testing.T) {
 	script := fmt.Sprintf(`CREATE TABLE readings (sensor text, value int) WITH (connector = %[1]s, stream = '%[2]s',
 			subject = '%[2]s.in.*', topic_column = 'sensor', on_error = 'drop');
 		CREATE TABLE rooms (sensor text PRIMARY KEY, room text) WITH (connector = %[1]s, bucket = '%[2]s');
-		CREATE TABLE alerts WITH (connector = %[1]s, subject = '%[2]s.alerts') AS SELECT value FROM readings WHERE value > 90;
+		CREATE TABLE alerts WITH (connector = %[1]s, subject = '%[2]s.alerts')
+			AS SELECT value FROM readings WHERE value > 90;
 		SELECT room, sum(value) FROM readings JOIN rooms USING (sensor) GROUP BY 1`, options, name)
 	p.must(p.start(script))
 	p.await(p.printed, "room=hall sum=95", "room=lab sum=1")

@@ -90,14 +90,14 @@ func readBucket(g *dataflow.Graph, t *connector.Table, from nats.Bucket) (s conn
 
 	f := messageFormat{decoder: rowformat.NewJSON(key.Omit(t))}
 	values := nats.ReadTable(g, t.Step+"/bucket", from, f, opts...)
-	changes := dataflow.Map(values.Updates(), t.Step+"/changes", func(u dataflow.Update[string, row]) (c rowformat.Change) {
+	changeOf := func(u dataflow.Update[string, row]) (c rowformat.Change) {
 		c.Key = t.KeyOf(key.Set(cmp.Or(u.After, u.Before), u.Key))
 		if u.After != "" {
 			c.Row = key.Set(u.After, u.Key)
 		}
 		return c
-	})
-	return rowformat.Store(changes, t), nil
+	}
+	return rowformat.Store(dataflow.Map(values.Updates(), t.Step+"/changes", changeOf), t), nil
 }
 
 func (jetStreams) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataflow.Option) error {

@@ -34,7 +34,7 @@ func (f messageFormat) Decode(data []byte, r *row) (err error) {
 	return err
 }
 
-// readQueue adds a source. A script must say what becomes of repeated messages, because they would change its counts.
+// readQueue adds a source. A script must drop or accept repeated messages, because they would change its counts.
 func readQueue(g *dataflow.Graph, t *connector.Table, from queue.Queue) (s connector.Source, err error) {
 	type message = queue.Message[row]
 	o := t.Options
@@ -48,8 +48,8 @@ func readQueue(g *dataflow.Graph, t *connector.Table, from queue.Queue) (s conne
 	hasIDs, mayRepeat := o.Text("id_columns") != "", o.Bool("at_least_once", false)
 	switch {
 	case dedupes == mayRepeat:
-		o.Fail("deduplicate", "a queue repeats messages after a failure; either drop these by their IDs within a time, "+
-			"as with deduplicate = '1 h', or accept them with at_least_once = true")
+		o.Fail("deduplicate", "a queue repeats messages after a failure; either drop these by their IDs within "+
+			"a time, as with deduplicate = '1 h', or accept them with at_least_once = true")
 	case mayRepeat && hasIDs:
 		o.Fail("id_columns", "it needs the option deduplicate")
 	case mayRepeat:

@@ -26,7 +26,8 @@ var Send = dataflow.Define("send", dataflow.AtLeastOnce, func(g *dataflow.Graph,
 
 var Receive = dataflow.Define("receive", dataflow.ExactlyOnce, func(g *dataflow.Graph, p Params) {
 	messages := queue.ReadJSON(g, "in", p.Redis.Stream(os.Getenv("STREAM")), queue.Deduplicate[int](time.Hour))
-	file.WriteJSON(dataflow.Map(messages, "bodies", func(m queue.Message[int]) int { return m.Body }), "out", "out/numbers")
+	bodies := dataflow.Map(messages, "bodies", func(m queue.Message[int]) int { return m.Body })
+	file.WriteJSON(bodies, "out", "out/numbers")
 })
 
 func main() { cluster.Main(Send, Receive) }

@@ -27,7 +27,8 @@ var Send = dataflow.Define("send", dataflow.ExactlyOnce, func(g *dataflow.Graph,
 
 var Receive = dataflow.Define("receive", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
 	messages := nats.ReadJSON(g, "in", server.Stream(stream), nats.UntilEnd[nats.Message[int]]())
-	file.WriteJSON(dataflow.Map(messages, "bodies", func(m nats.Message[int]) int { return m.Body }), "out", "out/numbers")
+	bodies := dataflow.Map(messages, "bodies", func(m nats.Message[int]) int { return m.Body })
+	file.WriteJSON(bodies, "out", "out/numbers")
 })
 
 func main() {
