@@ -32,6 +32,7 @@ type connector struct {
 	bar          float64       // the least rate, as a part of that of a bare consumer
 	reorders     bool          // repeats may come behind newer messages
 	hidesBacklog bool          // the broker does not count waiting messages
+	startsSlowly bool          // the server takes many seconds
 	needsStop    bool          // the server loses messages if it is killed
 }
 
@@ -46,7 +47,7 @@ var connectors = []*connector{
 		target: func(p place) queue.Target { return p.nats().Subject(p.Out) },
 	},
 	{
-		name: "rabbitmq", kind: broker.RabbitMQ, dial: dialRabbitMQ, lease: 30 * time.Second, bar: 0.5,
+		name: "rabbitmq", kind: broker.RabbitMQ, dial: dialRabbitMQ, lease: 30 * time.Second, bar: 0.5, startsSlowly: true,
 		queue:  func(p place) queue.Queue { return p.rabbitMQ().Queue(p.In) },
 		target: func(p place) queue.Target { return p.rabbitMQ().Exchange("", p.Out) },
 	},

@@ -50,13 +50,17 @@ func (r *trial) schedule() (alone, replicas []fault) {
 		}
 		return []fault{kill, others[r.rand.IntN(len(others))]}, []fault{handOver}
 	}
+	stopAgain, killAgain := stopServer, killServer
+	if r.startsSlowly {
+		stopAgain, killAgain = stopAndScale, kill
+	}
 	alone = []fault{
 		kill, kill, kill, kill, kill, stopAndScale, killAndScale, killAndScale, rescale, rescale, rescale,
-		stopServer, stopServer, killServer, killServer, stall, stall,
+		stopServer, stopAgain, killServer, killAgain, stall, stall,
 	}
 	replicas = []fault{
 		handOver, handOver, handOver, handOver, killLeader, killLeader, killLeader, stallLeader, stallLeader, stallLeader,
-		rescale, stopServer, killServer,
+		rescale, stopAgain, killAgain,
 	}
 	for _, faults := range [][]fault{alone, replicas} {
 		r.rand.Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })
@@ -107,7 +111,7 @@ func newTrial(t *testing.T, v variant) *trial {
 	r := &trial{
 		t: t, ledger: newLedger(t), rand: rand.New(rand.NewPCG(*seed, name.Sum64())), state: t.TempDir(), parallelism: 2,
 	}
-	if v.kind == broker.RabbitMQ && !long.All() { // it takes many seconds to start
+	if v.startsSlowly && !long.All() {
 		r.oracle = newOracle(t, v.connector, broker.Shared(t, v.kind))
 	} else {
 		r.server = broker.Start(t, v.kind)

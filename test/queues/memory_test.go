@@ -38,7 +38,7 @@ func TestMemory(t *testing.T) {
 				o := newOracle(t, c, broker.Start(t, c.kind).Address)
 				state := o.prime()
 				o.fill(o.In, 1, b.messages+1, b.padding)
-				args := []string{"-state", state, "-memory", "128MiB", "-stop-timeout", "3m"}
+				args := []string{"-state", state, "-memory", "128MiB", "-stop-timeout", "3m", "-log-level", "info"}
 				checkBound(t, child{Place: o.place, Args: args, Backlog: b.messages, Pause: b.pause})
 			})
 		}
@@ -64,8 +64,8 @@ func checkBound(t *testing.T, c child) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("highest resident memory %d MiB, bound %d MiB", r.Peak>>20, bound>>20)
+	t.Logf("%s: highest resident memory %d MiB, bound %d MiB\n%s", t.Name(), r.Peak>>20, bound>>20, p.Stderr)
 	if r.Peak == 0 || r.Peak > int64(bound) {
-		t.Errorf("the memory is not within the bound:\n%s", p.Stderr)
+		t.Error("the memory is not within the bound")
 	}
 }
