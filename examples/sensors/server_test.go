@@ -93,7 +93,8 @@ func TestFiltersAndSink(t *testing.T) {
 	for sequence := range info.State.LastSeq {
 		m, err := out.GetMsg(t.Context(), sequence+1)
 		check(t, err)
-		if got = append(got, string(m.Data)); m.Header.Get(jetstream.MsgIDHeader) == "" {
+		got = append(got, string(m.Data))
+		if m.Header.Get(jetstream.MsgIDHeader) == "" {
 			t.Fatalf("the message %s has no ID", m.Data)
 		}
 	}
@@ -121,7 +122,8 @@ func TestBucket(t *testing.T) {
 			dataflow.Filter(updates, "see", func(u dataflow.Update[string, int]) bool {
 				mu.Lock()
 				defer mu.Unlock()
-				if rows[u.Key] = u.After; u.Kind == dataflow.Deleted {
+				rows[u.Key] = u.After
+				if u.Kind == dataflow.Deleted {
 					delete(rows, u.Key)
 				}
 				return false

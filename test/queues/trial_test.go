@@ -75,7 +75,8 @@ func (r *trial) end(p *replica, signal syscall.Signal) {
 	r.signal(p, signal)
 	p.isOver = true
 	var got report
-	if p.Wait(r.t, &got); got.Code != cluster.ExitOK {
+	p.Wait(r.t, &got)
+	if got.Code != cluster.ExitOK {
 		r.t.Fatalf("the flow has ended with the code %d", got.Code)
 	}
 }
@@ -124,7 +125,8 @@ func (r *trial) catchUp() {
 	r.t.Helper()
 	end, next := r.published, int64(0)
 	r.await(fmt.Sprint("the events before ", end), func() (bool, any) {
-		if r.update(); r.published < end+3000 {
+		r.update()
+		if r.published < end+3000 {
 			r.publish(1 + r.rand.Int64N(40))
 		}
 		for r.filed[next] {

@@ -16,6 +16,7 @@ import (
 var phrases = map[string]string{
 	"Apache-2.0": "Apache License",
 	"BSD":        "Redistribution and use in source",
+	"EDL-1.0":    "Eclipse Distribution License",
 	"ISC":        "for any purpose with or without fee",
 	"MIT":        "Permission is hereby granted, free of charge",
 	"MPL-2.0":    "Mozilla Public License",
@@ -29,11 +30,14 @@ func TestLicenses(t *testing.T) {
 	connectors, _ := filepath.Glob(root + "/dataflow/*/go.mod")
 	base := linked(t, root, "./cluster", "./dataflow/...")
 	table := "| with | license | modules |\n|---|---|---|\n" + rows(t, "any flow", base)
+	program := linked(t, root+"/cluster/cmd/flyball-sql", ".")
 	for _, file := range connectors {
 		more := linked(t, filepath.Dir(file), "./...")
 		maps.DeleteFunc(more, func(path, _ string) bool { return base[path] != "" })
 		table += rows(t, "`dataflow/"+filepath.Base(filepath.Dir(file))+"`", more)
+		maps.DeleteFunc(program, func(path, _ string) bool { return base[path] != "" || more[path] != "" })
 	}
+	table += rows(t, "only `flyball-sql`", program)
 
 	page, err := os.ReadFile(root + "/docs/reference/licenses.md")
 	if err != nil || !strings.HasSuffix(string(page), "\n\n"+table) {
