@@ -97,6 +97,15 @@ func (s *splitTime) watermark() operator.Timestamp {
 	return s.latest.Add(-s.disorder)
 }
 
+// removeTimes removes the times that a reader has given to reference data, such as those of a broker. A step would hold
+// such a record until the watermark of its other input has passed that time.
+func removeTimes(b operator.Batch) {
+	times := b.Stamps()
+	for i := range times {
+		times[i] = operator.MinTimestamp
+	}
+}
+
 // With the option Advance, the clock advances the event time of a source that has nothing to read.
 //
 // Invariant: the clock counts only up to a moment at which the source had no unread record. So a reader says when it

@@ -400,6 +400,9 @@ func (s *source) emitRecords(split *openSplit, b operator.Batch) error {
 	if s.spec.EventTime && s.spec.StampedBy == "" {
 		split.time.observe(b.Stamps())
 	}
+	if s.spec.Preload && !s.spec.EventTime {
+		removeTimes(b)
+	}
 	split.recordActivity(s.env.Conditions.Up.Load())
 	s.meter.RecordsIn.Add(int64(n))
 	s.emitted.add(!s.chain.task.isDrained, s.chain.task.arrival, s.env.Clock)
