@@ -218,7 +218,8 @@ PARTS += queues
 about.queues := Put NATS and each queue through 30 faults, and through a backlog of a million messages
 paths.queues := $(paths.brokers) dataflow/queue test/queues
 deep/queues:
-	$(WITH_SERVERS) $(call all_cases,./test/queues)
+	$(WITH_SERVERS) $(PART) 'go test $(SLOW) -run Faults ./test/queues -long' \
+		then 'go test $(SLOW) -run Memory ./test/queues -long'
 
 PARTS += databases
 about.databases := Test the sink on SQLite, MariaDB and MySQL, with 30 faults for each

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -28,6 +29,9 @@ func probe(ctx context.Context, site operator.Site, p place) error {
 func markStartError(p place, err error) error {
 	if err == nil {
 		return nil
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("%w; check that the port is the broker's, and whether it wants TLS", err)
 	}
 	return services.MarkStart(fmt.Errorf("connect to %v: %w", p, err))
 }

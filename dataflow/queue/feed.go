@@ -107,13 +107,14 @@ func (f *feed) run(lifetime, reading context.Context, request Subscription) erro
 		request.IsResumed = true
 
 		b, err := f.consume(lifetime, reading, consumer, request.Window)
-		switch {
-		case reading.Err() != nil:
-		case services.IsFinal(err):
-			return fmt.Errorf("read %v: %w", f.queue, err)
-		case errors.Is(err, errRetired):
+		if b.nextWindow > 0 { // also after a failure, which the size of the window may have caused
 			request.Window = b.nextWindow
 			f.site.Log.Info("changes the window to suit the size of messages", "window", request.Window)
+		}
+		switch {
+		case reading.Err() != nil, errors.Is(err, errRetired):
+		case services.IsFinal(err):
+			return fmt.Errorf("read %v: %w", f.queue, err)
 		default:
 			f.site.Count("reconnects", 1)
 			f.site.Log.Warn("lost the subscription; the broker repeats unacknowledged messages", "err", err)

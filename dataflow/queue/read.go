@@ -151,7 +151,7 @@ func (r typedReader[T]) Read(ctx context.Context, in *operator.Intake[Message[T]
 			m.ID = r.from.idOf(*m)
 		}
 		if m.ID == "" && r.from.dedupeWithin > 0 {
-			return false, errNoID()
+			return false, errNoID(r.from.idOf != nil)
 		}
 		in.Take(1)
 		return len(in.Values()) > before, nil
@@ -159,7 +159,11 @@ func (r typedReader[T]) Read(ctx context.Context, in *operator.Intake[Message[T]
 }
 
 //go:noinline
-func errNoID() error {
+func errNoID(hasFunction bool) error {
+	if hasFunction {
+		return errors.New("the message has no ID by which to drop its repeats, because " +
+			remedy.Say("the function of queue.DeduplicateBy has returned none"))
+	}
 	return errors.New("the message has no ID by which to drop its repeats; let the publisher set one, or " +
 		remedy.Say("take it from the body with queue.DeduplicateBy"))
 }

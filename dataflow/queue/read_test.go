@@ -409,6 +409,31 @@ func TestLargeMessages(t *testing.T) {
 	})
 }
 
+func TestWindowShrinksDespiteFailure(t *testing.T) {
+	onBench(t, &broker{}, func(b *bench) {
+		for range 100 {
+			b.in.add("", strings.Repeat("x", 256<<10))
+		}
+		b.start(define(dataflow.AtLeastOnce, func(g *dataflow.Graph) {
+			dataflow.Filter(queue.Read(g, "in", b.in, format.Text()), "slow", func(queue.Message[string]) bool {
+				time.Sleep(time.Second)
+				return false
+			})
+		}))
+		for _, err := range []error{errAway, nil} {
+			time.Sleep(2 * time.Second)
+			b.in.refuse(err)
+		}
+		time.Sleep(5 * time.Second)
+		b.in.with(func() {
+			if all := b.in.subscriptions; len(all) != 2 || all[1].Window > 64 {
+				b.t.Errorf("got %d subscriptions, the last with the window %d; want a second one that fits the buffer",
+					len(all), all[len(all)-1].Window)
+			}
+		})
+	})
+}
+
 func TestGoingBack(t *testing.T) {
 	onBench(t, &broker{}, func(b *bench) {
 		b.start(b.copying(dataflow.AtLeastOnce))
