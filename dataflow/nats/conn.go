@@ -46,6 +46,10 @@ func (s Server) connect(ctx context.Context, site operator.Site) (*conn, error) 
 	if err != nil {
 		return nil, err
 	}
+	urls, err := s.urls()
+	if err != nil {
+		return nil, err
+	}
 	alive, fail := context.WithCancelCause(context.Background())
 	d := &dialer{ctx: ctx, keep: func() bool { return true }}
 	options = append(options,
@@ -60,7 +64,7 @@ func (s Server) connect(ctx context.Context, site operator.Site) (*conn, error) 
 			fail(explain(err))
 		}),
 	)
-	nc, err := nats.Connect(strings.Join(s.URL, ","), options...)
+	nc, err := nats.Connect(urls, options...)
 	d.keep()
 	if err != nil {
 		if d.socket == nil && d.err == nil && ctx.Err() == nil { // an option has failed to read its file

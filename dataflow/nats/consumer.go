@@ -75,8 +75,8 @@ func (c Consumer) lookUp(ctx context.Context, conn *conn) (*jetstream.StreamInfo
 		fault = faultOf(&consumer.CachedInfo().Config)
 	}
 	if fault != "" {
-		return nil, nil, operator.Permanent(fmt.Errorf("the consumer %s; create one with: nats consumer add %s NAME "+
-			"--pull --ack explicit --defaults", fault, c.stream.name))
+		return nil, nil, operator.Permanent(fmt.Errorf("the consumer %s; create one with: nats consumer add %s %s "+
+			"--pull --ack explicit --defaults", fault, c.stream.name, c.durable))
 	}
 	return stream.CachedInfo(), consumer, nil
 }

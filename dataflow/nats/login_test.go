@@ -49,6 +49,25 @@ func wantLogin(f *fixture, good Server, bad map[string]Server) {
 	}
 }
 
+func TestURLAsSecret(t *testing.T) {
+	t.Parallel()
+	server := broker.Start(t, broker.NATS, `authorization { user: ann, password: sesame }`)
+	f := fixtureAt(t, server.Address, nats.UserInfo("ann", "sesame"))
+	f.plain().publish("a", 1, 3)
+	read := func(url string) *bench {
+		return newBench(t).read(Server{URL: []string{string(secretWith(t, url))}}.Stream(f.name), UntilEnd[number]())
+	}
+	b := read("nats://ann:sesame@" + server.Address)
+	must(t, b.end())
+	b.wantOutput(span(1, 3))
+	for _, password := range []string{"sesame2", "sesame%"} {
+		err := read("nats://ann:" + password + "@" + server.Address).end()
+		if err == nil || strings.Contains(err.Error(), "sesame") {
+			t.Errorf("got the error %v, want one without the password", err)
+		}
+	}
+}
+
 func TestToken(t *testing.T) {
 	t.Parallel()
 	server := broker.Start(t, broker.NATS, `authorization { token: sesame }`)

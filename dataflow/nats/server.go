@@ -17,8 +17,9 @@ import (
 // A Server describes how to connect to a NATS server or cluster. As the field NATS of a flow's parameters it defines
 // the flags -nats-url, -nats-user and so on. Secrets and files are read again for each connection.
 type Server struct {
-	// URL has the schemes nats, tls, ws or wss. Each connection goes to any of these servers that answers.
-	URL []string `help:"URLs of the servers" default:"nats://localhost:4222"`
+	// URL has the schemes nats, tls, ws or wss. Each connection goes to any of these servers that answers. A URL
+	// with credentials must be given as env:NAME or @FILE, whose value may be several between commas.
+	URL []string `help:"URLs of the servers, or env:NAME or @FILE" default:"nats://localhost:4222"`
 
 	User        string     `help:"user"`
 	Password    secret.Ref `help:"password, as env:NAME or @FILE"`
@@ -42,19 +43,47 @@ type Server struct {
 func (s Server) address() string {
 	var hosts []string
 	for _, text := range s.URL {
-		if u, err := parseURL(text); err == nil {
+		if isSecret(text) {
+			hosts = append(hosts, text)
+		} else if u, err := parseURL(text); err == nil {
 			hosts = append(hosts, u.Host)
 		}
 	}
 	return cmp.Or(strings.Join(hosts, ","), "an invalid URL")
 }
 
-// parseURL parses the URL of a server. Its errors do not quote the text, which may have a password.
+func isSecret(url string) bool { return strings.HasPrefix(url, "env:") || strings.HasPrefix(url, "@") }
+
+// urls returns the URLs for the client, with their secrets read.
+func (s Server) urls() (string, error) {
+	var all []string
+	for _, text := range s.URL {
+		if isSecret(text) {
+			value, err := secret.Ref(text).Value()
+			for part := range strings.SplitSeq(value, ",") {
+				_, invalid := parseAnyURL(part)
+				err = cmp.Or(err, invalid)
+			}
+			if err != nil {
+				return "", operator.Denied(err)
+			}
+			text = value
+		}
+		all = append(all, text)
+	}
+	return strings.Join(all, ","), nil
+}
+
+// parseURL parses a URL that others can read. Its errors do not quote the text, which may have a password.
 func parseURL(text string) (*url.URL, error) {
 	if strings.Contains(text, "@") {
 		return nil, errors.New("the URL has credentials, where others can read them; give them as user and " +
-			"password, or as token")
+			"password, or as token, or the whole URL as env:NAME or @FILE")
 	}
+	return parseAnyURL(text)
+}
+
+func parseAnyURL(text string) (*url.URL, error) {
 	if text = strings.TrimSpace(text); !strings.Contains(text, "://") {
 		text = "nats://" + text
 	}
@@ -71,7 +100,7 @@ func parseURL(text string) (*url.URL, error) {
 // validate returns the mistakes that need no I/O to find.
 func (s Server) validate() error {
 	for _, text := range s.URL {
-		if _, err := parseURL(text); err != nil {
+		if _, err := parseURL(text); err != nil && !isSecret(text) {
 			return err
 		}
 	}

@@ -87,6 +87,8 @@ func (d Database) check() error {
 		return fmt.Errorf("the program has no driver %q; add: import _ %q", d.Driver, d.dialect().driver)
 	case d.DSN == "":
 		return errors.New("the DSN of the database is empty")
+	case d.dialect() == mysql && (strings.HasPrefix(d.DSN, "mysql://") || strings.HasPrefix(d.DSN, "mariadb://")):
+		return errors.New("the DSN of the database is a URL; want USER@tcp(HOST:PORT)/DATABASE")
 	case match != nil && (d.dialect() == mysql || match[2] != ""):
 		return errors.New("the DSN of the database has a password, which others could read there; give the whole " +
 			"DSN as env:NAME or @FILE")

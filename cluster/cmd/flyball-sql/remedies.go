@@ -114,6 +114,7 @@ var phrases = []struct{ inGo, inSQL string }{
 	{"the option queue.Deduplicate", "the option deduplicate"},
 	{"option Deduplicate", "option deduplicate"},
 	{"take it from the body with queue.DeduplicateBy", "take it from the row with the option id_columns"},
+	{"the function of queue.DeduplicateBy has returned none", "a column of id_columns is missing or NULL"},
 	{"option Window", "option window"},
 	{"option MaxBehind", "option disorder"},
 	{"use the option queue.AllowGaps", "set allow_gaps = true"},

@@ -60,7 +60,7 @@ func (c *connection) read() {
 		case *packets.Disconnect:
 			c.err = fmt.Errorf("the broker has disconnected: %s", reason(p.Reason()))
 			if p.ReasonCode == packets.DisconnectSessionTakenOver {
-				c.err = fmt.Errorf("%w; give each source a client ID of its own", c.err)
+				c.err = fmt.Errorf("%w; unless another replica has taken over, give each source its own client ID", c.err)
 			}
 		case *packets.Pingresp:
 			c.pongs.Add(1)

@@ -206,7 +206,7 @@ func TestSessionsEnd(t *testing.T) {
 	from := f.server.Topics(f.Name)
 	first := f.Subscribe(from)
 	second := drivertest.New(t).Subscribe(from)
-	drivertest.WantError(t, first.Failure(), "a client ID of its own")
+	drivertest.WantError(t, first.Failure(), "its own client ID")
 	second.Leave()
 
 	drivertest.Must(t, from.Release(t.Context(), "other"))

@@ -25,7 +25,7 @@ import (
 
 // A Server says how to reach a broker. As a field of a flow's parameters it becomes flags.
 type Server struct {
-	URL      string     `help:"mqtt://HOST:PORT, or mqtts:// for TLS" default:"mqtt://localhost"`
+	URL      string     `help:"mqtt://HOST:PORT, or mqtts:// for TLS, or env:NAME or @FILE" default:"mqtt://localhost"`
 	User     string     `help:"user"`
 	Password secret.Ref `help:"password, as env:NAME or @FILE"`
 

@@ -170,14 +170,21 @@ func (p *publisher) send(messages []queue.Outgoing) (rejected []int, err error) 
 		r := <-p.returns
 		if i := slices.IndexFunc(messages, func(m queue.Outgoing) bool { return m.ID == r.MessageId }); i >= 0 {
 			messages[i].IsConfirmed = false
-			messages[i].Refusal = fmt.Errorf("no queue is bound for the routing key %q; bind one, or give the "+
-				"exchange an alternate-exchange", r.RoutingKey)
+			messages[i].Refusal = errUnrouted(r)
 		}
 	}
 	if err != nil {
 		return nil, p.cause(err)
 	}
 	return rejected, nil
+}
+
+func errUnrouted(r amqp.Return) error {
+	remedy := "bind one, or give the exchange an alternate-exchange"
+	if r.Exchange == "" {
+		remedy = "declare a queue with that name"
+	}
+	return fmt.Errorf("no queue is bound for the routing key %q; %s", r.RoutingKey, remedy)
 }
 
 // check refuses a message for which the server would close the channel or the connection.

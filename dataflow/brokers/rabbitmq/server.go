@@ -23,7 +23,7 @@ import (
 // A Server says how to reach RabbitMQ. As a field of a flow's parameters it becomes flags.
 type Server struct {
 	// URL has the virtual host as its path. The scheme amqps demands TLS.
-	URL string `help:"amqp://HOST:PORT/VHOST, or amqps:// for TLS" default:"amqp://localhost"`
+	URL string `help:"amqp://HOST:PORT/VHOST, or amqps:// for TLS, or env:NAME or @FILE" default:"amqp://localhost"`
 
 	// Without User and Password, the client logs in by its certificate if it has one, and otherwise as guest.
 	User     string     `help:"user; guest by default"`

@@ -27,7 +27,7 @@ import (
 // A Server says how to reach Redis. As a field of a flow's parameters it becomes flags.
 type Server struct {
 	// URL has the number of the database as its path. The scheme rediss demands TLS.
-	URL      string     `help:"redis://HOST:PORT/DATABASE, or rediss:// for TLS" default:"redis://localhost"`
+	URL      string     `help:"redis://HOST:PORT/DATABASE, or rediss:// for TLS, or env:NAME or @FILE" default:"redis://localhost"`
 	User     string     `help:"user, if it is not the default one"`
 	Password secret.Ref `help:"password, as env:NAME or @FILE"`
 

@@ -34,26 +34,48 @@ type Server struct {
 
 // A place is a URL that has been checked.
 type place struct {
-	host, port, user, path string
-	isTLS                  bool
+	host, port, path string
+	user, password   string
+	isTLS            bool
+}
+
+// isSecret reports whether the URL is the place of one, which may then have a password.
+func (s Server) isSecret() bool {
+	return strings.HasPrefix(s.URL, "env:") || strings.HasPrefix(s.URL, "@")
+}
+
+// resolve reads the URL if it is a secret, and parses it.
+func (s Server) resolve() (place, error) {
+	if !s.isSecret() {
+		p, err := s.parse(s.URL)
+		return p, operator.Permanent(err)
+	}
+	text, err := secret.Ref(s.URL).Value()
+	if err != nil {
+		return place{}, operator.Denied(err)
+	}
+	p, err := s.parse(text)
+	return p, operator.Denied(err) // the file may be in the middle of its rotation
 }
 
 // parse never quotes the URL, which may have a password.
-func (s Server) parse() (place, error) {
+func (s Server) parse(text string) (place, error) {
 	name := s.Scheme.Name
-	u, err := url.Parse(s.URL)
+	u, err := url.Parse(text)
 	if err != nil || u.Scheme != name && u.Scheme != name+"s" || u.Hostname() == "" ||
-		strings.ContainsAny(s.URL, "?#,") || strings.Contains(u.EscapedPath(), "@") {
+		strings.ContainsAny(u.Host, ",") || strings.ContainsAny(text, "?#") || strings.Contains(u.EscapedPath(), "@") {
 		return place{}, fmt.Errorf("want a URL such as %s://HOST:%s or %[1]ss://HOST:%[3]s, with one host and no query",
 			name, s.Scheme.Port, s.Scheme.TLSPort)
 	}
-	if _, ok := u.User.Password(); ok {
+	password, hasPassword := u.User.Password()
+	if hasPassword && !s.isSecret() {
 		return place{}, errors.New("the URL has a password, which logs and plans would show; " +
-			"give it as the parameter password, in the form env:NAME or @FILE")
+			"give it as the parameter password, or the whole URL, in the form env:NAME or @FILE")
 	}
 	p := place{
 		host: u.Hostname(), port: cmp.Or(u.Port(), s.Scheme.Port), user: cmp.Or(s.User, u.User.Username()),
-		path: strings.TrimPrefix(u.Path, "/"), isTLS: u.Scheme != name || s.CA != "" || s.Cert != "" || s.Key != "",
+		password: password, path: strings.TrimPrefix(u.Path, "/"),
+		isTLS: u.Scheme != name || s.CA != "" || s.Cert != "" || s.Key != "",
 	}
 	if p.isTLS {
 		p.port = cmp.Or(u.Port(), s.Scheme.TLSPort)
@@ -63,7 +85,10 @@ func (s Server) parse() (place, error) {
 
 // String returns the address and the path, without secrets.
 func (s Server) String() string {
-	p, err := s.parse()
+	if s.isSecret() {
+		return s.URL
+	}
+	p, err := s.parse(s.URL)
 	if err != nil {
 		return "an invalid URL"
 	}
@@ -81,11 +106,11 @@ type Conn struct {
 	readErr atomic.Pointer[error] // the first
 }
 
-// Dial connects. It reads the password and the files of TLS each time, because they are rotated.
+// Dial connects. It reads the secrets and the files of TLS each time, because they are rotated.
 func (s Server) Dial(ctx context.Context) (*Conn, error) {
-	p, err := s.parse()
+	p, err := s.resolve()
 	if err != nil {
-		return nil, operator.Permanent(err)
+		return nil, err
 	}
 	password, err := s.Password.Value()
 	if err != nil {
@@ -99,7 +124,7 @@ func (s Server) Dial(ctx context.Context) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Conn{Conn: socket, User: p.user, Password: password, Path: p.path, socket: socket}
+	c := &Conn{Conn: socket, User: p.user, Password: cmp.Or(password, p.password), Path: p.path, socket: socket}
 	if p.isTLS {
 		config.ServerName = p.host
 		secure := tls.Client(socket, config)

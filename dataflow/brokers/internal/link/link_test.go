@@ -23,13 +23,27 @@ func TestString(t *testing.T) {
 	}
 }
 
+func TestURLAsSecret(t *testing.T) {
+	t.Setenv("BROKER_URL", "amqps://user:hu%2Fsh,@host/shop")
+	s := Server{Scheme: scheme, URL: "env:BROKER_URL"}
+	got, err := s.resolve()
+	want := place{host: "host", port: scheme.TLSPort, path: "shop", user: "user", password: "hu/sh,", isTLS: true}
+	if err != nil || got != want || s.String() != "env:BROKER_URL" {
+		t.Errorf("got %+v at %v, and the error %v; want %+v", got, s, err, want)
+	}
+	s.URL = "env:NO_BROKER_URL"
+	if _, err := s.resolve(); !operator.IsDenied(err) {
+		t.Errorf("got the error %v for a missing variable, want a denial", err)
+	}
+}
+
 func TestBadURLsAreRefusedAndNotShown(t *testing.T) {
 	for _, url := range []string{
 		"", "host:5672", "http://host", "amqp://", "amqp://a,b", "amqp://user:hush@host", "amqp://:hush@host",
 		"amqp://user:hush%@host", "amqp://user:1/hush@host", "amqp://user:1#hush@host", "amqp://host?password=hush",
 	} {
 		s := Server{Scheme: scheme, URL: url}
-		if _, err := s.parse(); err == nil {
+		if _, err := s.parse(url); err == nil {
 			t.Fatalf("%q is accepted", url)
 		}
 		_, err := s.Dial(t.Context())

@@ -55,8 +55,8 @@ func (f *Flow) sink(t *rel.Sink, in stream) {
 		fault.Throw(t.At, "the result of %s updates; use sql.Table, or group by a window of event time", t.Name)
 	case in.updates:
 		fault.Throw(t.At, "the result of the query updates, and %s can only append; give it a PRIMARY KEY (after AS, "+
-			"the option key), or the option changes = 'weights' or 'debezium', or group by a window on the "+
-			"column of the option event_time", t.Name)
+			"the option key) if its connector can replace rows, or the option changes = 'weights' or 'debezium', or "+
+			"group by a window on the column of the option event_time", t.Name)
 	default:
 		f.append(t, in, values)
 	}

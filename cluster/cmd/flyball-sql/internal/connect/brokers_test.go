@@ -133,6 +133,16 @@ func TestJetStream(t *testing.T) {
 		m, err := stream.GetLastMsgForSubject(p.Context(), name+".alerts")
 		return err == nil && strings.ReplaceAll(string(m.Data), " ", "") == `{"value":95}`, err
 	}))
+	p.must(p.stop())
+
+	// The rows of a bucket are there for all readings, whenever they were stored.
+	p = newPlace(t)
+	p.add("in.csv", "sensor,at\n"+name+".in.a,2020-01-01\n")
+	p.must(p.start(fmt.Sprintf(`CREATE TABLE r (sensor text, at timestamptz)
+			WITH (connector = 'file', path = '$DIR/in.csv');
+		CREATE TABLE rooms (sensor text PRIMARY KEY, room text) WITH (connector = %s, bucket = '%s');
+		SELECT room FROM r LEFT JOIN as_of(rooms, r.at) x USING (sensor)`, options, name)))
+	p.await(p.printed, "room=office")
 
 	p.refuses(p.build(`CREATE TABLE t (n int PRIMARY KEY) WITH (connector = `+options+`, bucket = 'b'); TABLE t`),
 		"PRIMARY KEY of one column of the type text")

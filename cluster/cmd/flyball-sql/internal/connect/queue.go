@@ -2,6 +2,7 @@ package connect
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/queue"
@@ -73,15 +74,20 @@ func readQueue(g *dataflow.Graph, t *connector.Table, from queue.Queue) (s conne
 	return s, o.Err()
 }
 
-// idOfColumns returns the function for the option id_columns. It makes the decoder of body demand these columns, even
-// if no query reads them.
+// idOfColumns returns the function for the option id_columns. It makes the decoder of body parse these columns, even if
+// no query reads them. A row with NULL in one has no ID.
 func idOfColumns(t, body *connector.Table, topic rowformat.TextColumn) func(row) string {
 	keyed := rowformat.KeyedBy(t, "id_columns")
 	for _, i := range keyed.Key {
-		body.Columns[i].IsUnused, body.Columns[i].NotNull = false, true
+		body.Columns[i].IsUnused = false
 	}
 	body.Columns = topic.Omit(body).Columns
-	return func(r row) string { return string(keyed.KeyOf(r)) }
+	return func(r row) string {
+		if slices.ContainsFunc(keyed.Key, func(i int) bool { return r.At(i).IsNull() }) {
+			return ""
+		}
+		return string(keyed.KeyOf(r))
+	}
 }
 
 // writeQueue adds a sink. Unless the broker or the consumers drop repeats, the script is only at least once.
