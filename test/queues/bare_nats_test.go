@@ -18,10 +18,7 @@ type natsClient struct {
 // A natsQueueClient reads each stream through a durable consumer.
 type natsQueueClient struct{ natsClient }
 
-const (
-	durable = "reader"
-	ackWait = 3 * time.Second
-)
+const durable = "reader"
 
 func connectNATS(ctx context.Context, address string) (natsClient, error) {
 	conn, err := nats.Connect("nats://"+address, nats.NoReconnect(), nats.Timeout(time.Minute))
@@ -121,11 +118,12 @@ func (c natsQueueClient) declare(ctx context.Context, name string, isForFlow boo
 	if err := c.natsClient.declare(ctx, name, isForFlow); err != nil {
 		return err
 	}
-	config := jetstream.ConsumerConfig{Durable: durable, AckWait: time.Hour, MaxAckPending: 10_000}
-	if isForFlow {
-		config.AckWait = ackWait
-	}
-	_, err := c.js.CreateConsumer(ctx, name, config)
+	return c.setLease(ctx, name, time.Minute)
+}
+
+func (c natsQueueClient) setLease(ctx context.Context, name string, lease time.Duration) error {
+	config := jetstream.ConsumerConfig{Durable: durable, AckWait: lease, MaxAckPending: 10_000}
+	_, err := c.js.CreateOrUpdateConsumer(ctx, name, config)
 	return err
 }
 

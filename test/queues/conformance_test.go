@@ -87,16 +87,21 @@ func TestAcknowledgements(t *testing.T) {
 			second.attach(o.read(g, reading{onError: dataflow.To(&unreadable)}), "see")
 			letters.attach(unreadable, "letters")
 		})
-		wantEvents(t, second.await(j, 100), 0, 100)
-		if got := letters.await(j, 1); len(got) != 1 || string(got[0].Raw) != `{"N":` {
+		o.fill(o.In, 100, 101, 0)
+		if o.reorders {
+			awaitEach(j, &second, 101)
+		} else {
+			wantEvents(t, second.await(j, 101), 0, 101)
+		}
+		if got := letters.await(j, 1); string(got[0].Raw) != `{"N":` {
 			t.Errorf("got the dead letters %+v, want the torn message", got)
 		}
 		j.stop()
 		o.awaitUnacknowledged(0)
 
 		j = startJob(t, config, func(g *dataflow.Graph) { third.attach(o.read(g, reading{}), "see") })
-		o.fill(o.In, 100, 101, 0)
-		wantEvents(t, third.await(j, 1), 100, 101)
+		o.fill(o.In, 101, 102, 0)
+		wantEvents(t, third.await(j, 1), 101, 102)
 		j.stop()
 	})
 }
@@ -123,13 +128,25 @@ func TestAcknowledgedWhileRunning(t *testing.T) {
 	})
 }
 
+// awaitEach waits for the events before n, in any order and with any repeats.
+func awaitEach(j *job, got *tap[received], n int) {
+	j.t.Helper()
+	for seen, want := map[int64]bool{}, n; len(seen) < n; want++ {
+		for _, m := range got.await(j, want) {
+			seen[m.Body.N] = true
+		}
+	}
+}
+
+// awaitUnacknowledged accepts a higher count unless it wants 0, since NATS may count a message that was handed back as
+// both delivered and waiting.
 func (o *oracle) awaitUnacknowledged(want int) {
 	o.t.Helper()
 	if c, ok := o.client.(counter); ok {
 		until(o.t, nil, strconv.Itoa(want)+" unacknowledged messages", func() (bool, any) {
 			n, err := c.unacknowledged(o.t.Context(), o.In)
 			o.must(err)
-			return n == want, n
+			return n == want || want > 0 && n > want, n
 		})
 	}
 }

@@ -42,7 +42,7 @@ var connectors = []*connector{
 		target: func(p place) queue.Target { return p.nats().Subject(p.Out) },
 	},
 	{
-		name: "nats-consumer", kind: broker.NATS, dial: dialNATSQueue, lease: ackWait, bar: 0.5, reorders: true,
+		name: "nats-consumer", kind: broker.NATS, dial: dialNATSQueue, lease: 3 * time.Second, bar: 0.5, reorders: true,
 		queue:  func(p place) queue.Queue { return p.nats().Consumer(p.In, durable) },
 		target: func(p place) queue.Target { return p.nats().Subject(p.Out) },
 	},
