@@ -92,6 +92,14 @@ func (o *oracle) connect() {
 	})
 }
 
+// shortenLease is for tests in which messages come again, if the broker lets them choose when.
+func (o *oracle) shortenLease() {
+	o.t.Helper()
+	if c, ok := o.client.(natsQueueClient); ok {
+		o.must(c.setLease(o.t.Context(), o.In, o.lease))
+	}
+}
+
 // send publishes messages to the input.
 func (o *oracle) send(messages ...message) {
 	o.t.Helper()

@@ -70,6 +70,7 @@ func TestMessages(t *testing.T) {
 func TestAcknowledgements(t *testing.T) {
 	conform(t, func(t *testing.T, o *oracle) {
 		config := cluster.Config{State: t.TempDir(), Interval: 24 * time.Hour}
+		o.shortenLease()
 		var first, second, third tap[received]
 		j := startJob(t, config, func(g *dataflow.Graph) { first.attach(o.read(g, reading{}), "see") })
 		o.begin(j, &first)

@@ -117,9 +117,7 @@ func newTrial(t *testing.T, v variant) *trial {
 		r.server = broker.Start(t, v.kind)
 		r.oracle = newOracle(t, v.connector, r.server.Address)
 	}
-	if c, ok := r.client.(natsQueueClient); ok {
-		r.must(c.setLease(t.Context(), r.In, r.lease))
-	}
+	r.shortenLease()
 	r.spec = child{Place: r.place, Reading: reading{Window: trialWindow, Deduplicates: v.deduplicates}, Dir: r.dir}
 	t.Cleanup(r.cleanUp)
 	return r
