@@ -363,7 +363,7 @@ measure/kafka: ## Compare a flow from Kafka to Kafka with Flink's, in out/kafka.
 measure/queues: ## Compare reading NATS, RabbitMQ, MQTT and Redis with their bare consumers (10 minutes)
 	trap 'test/servers/brokers.sh stop "$(SERVERS)/brokers-measure"' EXIT; \
 		BROKERS=$$(test/servers/brokers.sh start "$(SERVERS)/brokers-measure") \
-		go test -C test/queues -run '^$$' -bench Read -benchtime $(or $(N),7)x -timeout 0 . $(FLAGS)
+		go test -C test/queues -run '^$$' -bench Read -benchtime $(or $(N),5)x -timeout 0 . -messages 100000 $(FLAGS)
 
 measure/flights: ## Compare the example flights on IN=file with a loop, DuckDB and Polars; needs Python
 	@$(NEEDS_IN)
