@@ -3,19 +3,21 @@ module github.com/flyball-stream/flyball/cluster/cmd/flyball-sql
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270103050628-dfdeeabcbc99
-	github.com/flyball-stream/flyball/dataflow/aws v0.0.0-20270103050628-dfdeeabcbc99
-	github.com/flyball-stream/flyball/dataflow/brokers v0.0.0-20270103050628-dfdeeabcbc99
-	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270103050628-dfdeeabcbc99
-	github.com/flyball-stream/flyball/dataflow/nats v0.0.0-20270103050628-dfdeeabcbc99
-	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270103050628-dfdeeabcbc99
-	github.com/flyball-stream/flyball/dataflow/parquet v0.0.0-20270103050628-dfdeeabcbc99
-	github.com/flyball-stream/flyball/dataflow/postgres v0.0.0-20270103050628-dfdeeabcbc99
-	github.com/flyball-stream/flyball/dataflow/registry v0.0.0-20270103050628-dfdeeabcbc99
-	github.com/flyball-stream/flyball/dataflow/sql v0.0.0-20270103050628-dfdeeabcbc99
+	github.com/flyball-stream/flyball v0.0.0-20270103110930-255a8e369c23
+	github.com/flyball-stream/flyball/dataflow/aws v0.0.0-20270103110930-255a8e369c23
+	github.com/flyball-stream/flyball/dataflow/brokers v0.0.0-20270103110930-255a8e369c23
+	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270103110930-255a8e369c23
+	github.com/flyball-stream/flyball/dataflow/nats v0.0.0-20270103110930-255a8e369c23
+	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270103110930-255a8e369c23
+	github.com/flyball-stream/flyball/dataflow/parquet v0.0.0-20270103110930-255a8e369c23
+	github.com/flyball-stream/flyball/dataflow/postgres v0.0.0-20270103110930-255a8e369c23
+	github.com/flyball-stream/flyball/dataflow/registry v0.0.0-20270103110930-255a8e369c23
+	github.com/flyball-stream/flyball/dataflow/sql v0.0.0-20270103110930-255a8e369c23
 	github.com/go-sql-driver/mysql v1.11.0
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/minio/minio-go/v7 v7.4.1
+	github.com/nats-io/nats.go v1.56.0
+	github.com/rabbitmq/amqp091-go v1.17.0
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/sr v1.9.0
@@ -53,6 +55,7 @@ require (
 	github.com/dgraph-io/badger/v4 v4.9.6 // indirect
 	github.com/dgraph-io/ristretto/v2 v2.4.2 // indirect
 	github.com/dustin/go-humanize v1.1.0 // indirect
+	github.com/eclipse/paho.golang v0.24.0 // indirect
 	github.com/emirpasic/gods v1.18.1 // indirect
 	github.com/fatih/color v1.19.0 // indirect
 	github.com/fsnotify/fsnotify v1.10.1 // indirect
@@ -89,6 +92,8 @@ require (
 	github.com/minio/crc64nvme v1.1.1 // indirect
 	github.com/minio/md5-simd v1.1.2 // indirect
 	github.com/munnerz/goautoneg v0.0.0-20191010083416-a7dc8b61c822 // indirect
+	github.com/nats-io/nkeys v0.4.17 // indirect
+	github.com/nats-io/nuid v1.0.1 // indirect
 	github.com/ncruces/go-strftime v1.1.0 // indirect
 	github.com/oklog/ulid/v2 v2.1.2 // indirect
 	github.com/orcaman/concurrent-map v1.0.0 // indirect
@@ -104,6 +109,7 @@ require (
 	github.com/prometheus/common v0.74.0 // indirect
 	github.com/prometheus/otlptranslator v1.0.0 // indirect
 	github.com/prometheus/procfs v0.23.0 // indirect
+	github.com/redis/go-redis/v9 v9.24.0 // indirect
 	github.com/remyoudompheng/bigfft v0.0.0-20230129092748-24d4a6f8daec // indirect
 	github.com/rs/xid v1.6.0 // indirect
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
@@ -124,6 +130,7 @@ require (
 	go.opentelemetry.io/otel/sdk v1.48.0 // indirect
 	go.opentelemetry.io/otel/sdk/metric v1.48.0 // indirect
 	go.opentelemetry.io/otel/trace v1.48.0 // indirect
+	go.uber.org/atomic v1.12.0 // indirect
 	go.yaml.in/yaml/v3 v3.0.6 // indirect
 	golang.org/x/crypto v0.62.0 // indirect
 	golang.org/x/net v0.65.0 // indirect
