@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -156,7 +155,6 @@ func updateOf[K comparable, V any](c change[K, V]) dataflow.Update[K, V] {
 type feed[T any] struct {
 	mu      sync.Mutex
 	records []T
-	isRead  atomic.Bool // a reader has got some
 }
 
 func (f *feed[T]) add(records ...T) {
@@ -191,7 +189,6 @@ func (r *feedReader[T]) Read(ctx context.Context, in *operator.Intake[T]) error 
 		r.mu.Lock()
 		for ; r.next < len(r.records) && !in.Full(); r.next++ {
 			in.Append(r.records[r.next], operator.MinTimestamp)
-			r.isRead.Store(true)
 		}
 		r.mu.Unlock()
 	}

@@ -344,7 +344,11 @@ func testEarlyRename(t *testing.T, d *database) {
 	in.add(set(1, "a"))
 	cfg.CheckpointInterval = time.Hour
 	j := start(t, cfg, keeping(in, to))
-	j.until(func() (bool, any) { return in.isRead.Load(), nil }).stop()
+	j.until(func() (bool, any) {
+		stats := j.Stats()
+		read := stats.Total().Read
+		return read == 1, read
+	}).stop()
 	d.want(allKept, "1|a")
 
 	in.add(set(2, "b"))
