@@ -46,8 +46,8 @@ func openStore(dir string) (*store, error) {
 		}
 	}
 
-	s := &store{watch: func(string) func() { return func() {} }}
-	if s.db, err = openBolt(filepath.Join(dir, fileName)); err != nil {
+	s := &store{path: filepath.Join(dir, fileName), watch: func(string) func() { return func() {} }}
+	if s.db, err = openBolt(s.path); err != nil {
 		return nil, err
 	}
 	if err := s.verify(dir); err != nil {

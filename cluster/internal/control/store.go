@@ -49,6 +49,7 @@ var damagePoint = failpoint.New("control.damaged-while-running")
 // everything that it returns has matched its checksum; see seal.go.
 type store struct {
 	db        *bbolt.DB
+	path      string // of db, whose Path races with Close
 	snapshots *snapshots
 	failed    func(error)                     // see Config.Failed
 	watch     func(what string) (done func()) // see Config.Watch
@@ -75,7 +76,7 @@ func (s *store) update(write func(tx *bbolt.Tx, next *seal) error) (err error) {
 		err = s.fault()
 	}
 	if err == nil {
-		err = writePoint.At(s.db.Path())
+		err = writePoint.At(s.path)
 	}
 	if err == nil {
 		err = s.commit(write)
@@ -92,7 +93,7 @@ func (s *store) passSynced() error {
 	if s.db.NoSync {
 		return nil
 	}
-	return syncedPoint.At(s.db.Path())
+	return syncedPoint.At(s.path)
 }
 
 // commit writes a transaction with its seal.
