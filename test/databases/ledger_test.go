@@ -328,7 +328,7 @@ func TestHungServer(t *testing.T) {
 	server.Thaw()
 	j.await(d, allItems, "1|a 2|b")
 
-	d.pool.SetMaxOpenConns(1) // what stays beside it is the connection with the job's lock
+	d.pool.SetMaxOpenConns(1) // the only other connection holds the job's lock
 	j.await(d, "SELECT count(*) FROM information_schema.processlist WHERE db = DATABASE()", "2")
 	in.add(item{3, "c"})
 	if stats := j.await(d, allItems, "1|a 2|b 3|c").Stats(); stats.Restarts() > 0 {

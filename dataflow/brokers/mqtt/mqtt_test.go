@@ -25,7 +25,7 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/wait"
 )
 
-// A fixture is a step with a topic of its own.
+// A fixture is a step with a unique topic.
 type fixture struct {
 	*drivertest.Step
 	t      *testing.T

@@ -20,7 +20,7 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/wait"
 )
 
-// A Step is one source or sink. It records what its driver reports.
+// A Step is one source or sink. It records the reports of its driver.
 type Step struct {
 	Name   string // of its subscription
 	Window int
@@ -33,7 +33,7 @@ type Step struct {
 	troubles []string
 }
 
-// New returns a step with a name of its own.
+// New returns a step with a unique name.
 func New(t testing.TB) *Step {
 	return &Step{Name: "test-" + rand.Text()[:15], Window: 10_000, t: t, counts: map[string]int64{}}
 }
@@ -200,7 +200,7 @@ func (s *Step) Publish(to queue.Target, messages []queue.Outgoing, refused ...in
 	}
 }
 
-// Time is that of all [Messages].
+// Time is the timestamp of all [Messages].
 var Time = time.UnixMilli(1_700_000_000_123)
 
 // Messages returns a message for each body.
