@@ -57,7 +57,8 @@ func (b *Bound) judge(all Size, refusal error) Verdict {
 }
 
 // checkFarOver returns an error if all tables of a host are half above their limit, and evictions cannot change that.
-// Own are the bytes in the tables of the task that asks.
+// Own are the bytes in the tables of the task that asks. The run then ends without a final checkpoint. Sources have
+// stopped at the limit itself, and the further half is room for the records that were still in flight.
 func (b *Bound) checkFarOver(all, own int64, refusal error) error {
 	if all <= b.Tables+b.Tables/2 {
 		return nil

@@ -50,6 +50,8 @@ func (s *steering) step(now reading, budget int64) (most int64) {
 	switch {
 	case spare < 0:
 		s.most = max(has+max(spare, -has/2), min(s.most, now.leastEntries(budget)))
+	// Collections must cost four times as much as misses before the tables shrink, and less than twice as much before
+	// they grow again. The gap keeps the budget from swinging with each collection.
 	case evictions > 0 && collected > worked/10 && collected > 4*missed:
 		s.most = max(has-has/4, min(s.most, budget/8))
 	case collected < worked/20 || collected < 2*missed:

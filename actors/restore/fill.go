@@ -11,7 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
-// Fills
+// Fills (backfills)
 //
 // A table is a stream of updates, so a step that begins in the middle would miss the rows that never change again. A
 // fill gives it these rows, from the nearest steps before it that store them. It is an attempt of its own, in which no

@@ -256,7 +256,8 @@ type Progressor interface {
 	Progress() []byte
 }
 
-// A Filler is a writer that holds its transaction in memory.
+// A Filler is a writer that holds its transaction in memory, and asks for a checkpoint when its buffer is full. It is
+// unrelated to a [Fill].
 type Filler interface {
 	// Filled reports whether the open transaction should end. It is called after each
 	// Write, and must be fast.

@@ -2,6 +2,8 @@ package state
 
 import "slices"
 
+// Eviction approximates LRU: the least recently used entries go to the disk first.
+//
 // A group of a backend with a disk has a byte for each entry that says how long it should stay in memory. The
 // group's clock ticks 16 times while as many entries are added as it has. A new entry gets the time of the clock. One
 // that is used again after a tick gets a later time, so that keys that come only once do not displace it.

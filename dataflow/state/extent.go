@@ -33,6 +33,7 @@ type extent struct {
 }
 
 const (
+	// extentPages is the number of pages that a slot of a [coldIndex] can tell apart.
 	extentPages = 1 << pageBits
 	extentBytes = extentPages * PageBytes
 	pageHeader  = 6

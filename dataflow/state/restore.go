@@ -132,6 +132,7 @@ func (t *Table) load(s Stored, value *codec.Untyped, toDisk bool) error {
 		return errors.New("a block is empty")
 	}
 	t.b.switchLoading(t, g)
+	// The manifest has the number of entries, so the index gets its size at once and need not grow during the restore.
 	if g.len() == 0 && !toDisk {
 		t.reserve(g, s.Entries-g.evicted())
 	}

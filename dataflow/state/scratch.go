@@ -67,5 +67,6 @@ func (b *Backend) counted(yield func(*Table) bool) {
 func (b *Backend) HasDisk() bool { return b.cfg.Disk != nil }
 
 // IsCrowdedBy reports whether some bytes that cannot be evicted take too much of the memory of a backend with a
-// [Disk]. A derivation of that size should move into a table of [OpenScratch].
+// [Disk]. A derivation of that size should move into a table of [OpenScratch]. The bound is a quarter of the
+// backend's limit, so that most of the memory stays for entries, whose misses cost a read.
 func (b *Backend) IsCrowdedBy(bytes int64) bool { return b.HasDisk() && bytes > b.spill.limit/4 }

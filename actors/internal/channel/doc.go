@@ -1,7 +1,7 @@
 // Package channel carries batches and marks from one task to another, on one host or over the network.
 //
-//   - A channel has two ends: [Out] belongs to the sending task, [In] to the receiving task. Neither
-//     task knows whether the other one is on the same host.
+//   - A channel has two ends: [Out] belongs to the sending task, [In] to the receiving task. Tasks use
+//     them in the same way whether or not the other end is on the same host, and ask about that only for speed.
 //   - A [Delivery] is a message to the receiver: a batch, which takes credit, a [Mark], which takes none, or
 //     a batch with the watermark behind it.
 //   - [CreditUpdates] collect the credit updates for another host.

@@ -1,4 +1,5 @@
 // Package commits makes commits between checkpoints durable on the hosts of a job, and finds them after a failure.
+// It is a write-ahead log with group commit: one record on each host covers all its tasks.
 //
 // # The protocol
 //

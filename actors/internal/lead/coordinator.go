@@ -21,7 +21,8 @@ type CheckpointConfig struct {
 //
 // One checkpoint is under way at a time. Barriers are injected at the sources. When every task has made its part
 // durable, the Leader saves the manifest, and the checkpoint is durable. Then the sinks commit the output that
-// they prepared for it, and the checkpoint is committed.
+// they prepared for it, and the checkpoint is committed. This is a two-phase commit, whose commit record is the
+// manifest.
 //
 // A commit between checkpoints takes the same stages, and counts as the checkpoint under way; see logstate.go.
 type coordinator struct {

@@ -267,7 +267,8 @@ func (t *Task) processHeld() error {
 // An aligner aligns checkpoint barriers across the inputs of a task. An input whose barrier has arrived must wait
 // until the barrier has arrived on all inputs. The task then captures its state, so that the checkpoint contains the
 // effects of all records before the barriers and of none behind them (Carbone et al., "Lightweight Asynchronous
-// Snapshots for Distributed Dataflows", 2015, §4.2).
+// Snapshots for Distributed Dataflows", 2015, §4.2). This is the aligned form of the Chandy-Lamport algorithm, in
+// which no record in flight has to be saved.
 type aligner struct {
 	inputs   int    // inputs of the task; the number may change between two alignments
 	missing  int    // inputs on which the barrier has not arrived yet

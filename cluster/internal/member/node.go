@@ -62,6 +62,7 @@ type Load struct {
 }
 
 // maxLoadSize is the greatest size of an encoded load with its summary. Later versions may add fields behind these.
+// It is small because it travels in the answer to each probe, whatever the number of jobs and tasks.
 const maxLoadSize = 64
 
 func (l Load) encode() []byte {

@@ -12,6 +12,8 @@ import (
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
+// Crash loop detection
+//
 // A job can end the process that runs it, and would then end that of each node in turn. [Suspects] finds such a job
 // from the deaths of processes. A node that is cut off, closes, or loses its machine has no death.
 //

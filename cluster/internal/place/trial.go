@@ -11,6 +11,8 @@ import (
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
+// A trial is a canary for a new program, and going back is its rollback.
+//
 // Nothing can refuse the signal that stops the last old node of an update. So a job tries the new program before that:
 // as soon as more nodes run it than the old one. The update waits for the verdict ([CheckRollout]).
 //

@@ -5,7 +5,8 @@ import (
 	"math/bits"
 )
 
-// BlockBytes is the length of the longest text that the methods DecodeBlock take.
+// BlockBytes is the length of the longest text that the methods DecodeBlock take. It is small so that a block and
+// its stops stay in the CPU's nearest cache, and a place in a block fits into 16 bits.
 const BlockBytes = 4 << 10
 
 // stopMemory has room for the stops of a block: the offsets of its line feeds, separators and quotes.

@@ -11,8 +11,8 @@ import (
 // MaxNodes limits the operators of a query, with the views that are copied into it.
 const MaxNodes = 5000
 
-// Optimize returns a copy of a query with conditions as early as possible, with joins in place of products, and
-// without the columns that nothing reads.
+// Optimize returns a copy of a query with conditions as early as possible (predicate pushdown), with joins in place of
+// products, and without the columns that nothing reads.
 func (p *Planner) Optimize(q Query) Query {
 	q.Node = (&optimizer{Planner: p}).push(q.Node, nil)
 	p.prune(q.Node, ColumnsOf(q.Exprs...))

@@ -1,4 +1,5 @@
 // Package steps has the operators that run SQL. Their records are rows with weights, which add up in any order.
+// So a relation is a Z-set, and the steps maintain views incrementally.
 //
 // Invariant: when a barrier has aligned at a step, the weights that the step has received add up to its input relation,
 // computed from what the sources have read before that barrier. Between barriers, any order and any negative sum may
