@@ -1,8 +1,11 @@
 package draw
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"testing"
@@ -37,18 +40,24 @@ func (d *Destination) standIn(w Words, checkpoint uint64, isInterim bool) *Desti
 	if d.clone != nil {
 		return d.clone()
 	}
-	m := &mirror{committed: checkpoint, isStandIn: true}
-	other := m.destination(w)
 	if d.mirror != nil {
-		m.mirrored, m.lastFill = d.mirror.look(), d.mirror.lastFill
-		return other
+		m := &mirror{committed: checkpoint, lastFill: d.mirror.lastFill, isStandIn: true, mirrored: d.mirror.look()}
+		return m.destination(w)
 	}
 	rows, _ := d.Read() // the next comparison reports the error
-	m.rows, other.mirror, other.AtLeastOnce = slices.Clone(rows), nil, d.AtLeastOnce
+	other := standInMirror(rows).destination(w)
+	other.mirror, other.AtLeastOnce = nil, d.AtLeastOnce
 	if d.Delay > 0 || isInterim && d.directory != nil { // open output never reaches the stand-in, so none is ever due
 		other.Delay = farAhead
 	}
 	return other
+}
+
+// standInMirror returns a mirror that replaces another kind of sink, and begins with its rows. It ignores all tokens
+// until Recover, because they belong to that sink. The checkpoint's number cannot identify them: a flow may find the
+// tokens of open output under a higher one; see [operator.CommitCost].
+func standInMirror(rows []Event) *mirror {
+	return &mirror{committed: math.MaxUint64, isStandIn: true, mirrored: mirrored{rows: slices.Clone(rows)}}
 }
 
 // A mirror has the weighted rows of a table since the beginning of its latest fill. So they add up to the table only
@@ -107,8 +116,10 @@ func (m *mirror) CommitAll(_ context.Context, checkpoint uint64, outputs []opera
 	}
 	for _, token := range outputs[0].Tokens {
 		var rows []Event
-		if err := json.Unmarshal(token, &rows); err != nil {
-			return err
+		d := json.NewDecoder(bytes.NewReader(token))
+		d.DisallowUnknownFields() // or the token of another sink would become rows of zeros
+		if err := d.Decode(&rows); err != nil {
+			return operator.Permanent(fmt.Errorf("the token %.200q is not a mirror's: %w", token, err))
 		}
 		m.rows = append(m.rows, rows...)
 	}
