@@ -53,6 +53,9 @@ func (f *Flow) sink(t *rel.Sink, in stream) {
 		checkConnector(t.At, &t.Table, t.Connector.Upsert(table, &t.Table, tableOptions(t)...))
 	case in.updates && t.Use == rel.Passed:
 		fault.Throw(t.At, "the result of %s updates; use sql.Table, or group by a window of event time", t.Name)
+	case in.updates && t.IsKeyDerived: // the connector can replace rows
+		fault.Throw(t.At, "the result of the query updates, and has no key by which %s could replace rows; give the "+
+			"table a PRIMARY KEY (after AS, the option key); for a single row, select a constant as the key", t.Name)
 	case in.updates:
 		fault.Throw(t.At, "the result of the query updates, and %s can only append; give it a PRIMARY KEY (after AS, "+
 			"the option key) if its connector can replace rows, or the option changes = 'weights' or 'debezium', or "+

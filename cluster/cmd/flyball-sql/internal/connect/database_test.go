@@ -75,3 +75,17 @@ func testDriver(p *place, driver, dsn string) {
 	p.must(start(", others = 'delete'", "2 - 1 OR count(*) > 2"))
 	await(totals, "Rome3")
 }
+
+// These results update, and have no derived key.
+func TestSinkWithoutKey(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t)
+	const table = "CREATE TABLE t (n int) WITH (connector = 'file', path = '$DIR/t.csv'); CREATE TABLE total WITH "
+	for _, sink := range []string{"'sqlite', dsn = '$DIR/a.db'", "'mysql', dsn = 'a@/b'", "'kafka', brokers = 'k:9092'"} {
+		with := table + "(connector = " + sink
+		for _, query := range []string{"SELECT count(*) FROM t", "SELECT n, count(*) FROM t GROUP BY ROLLUP (n)"} {
+			p.refuses(p.build(with+") AS "+query), "has no key", "PRIMARY KEY", "select a constant as the key")
+		}
+		p.must(p.build(with + ", key = 'id') AS SELECT 1 AS id, count(*) FROM t"))
+	}
+}
