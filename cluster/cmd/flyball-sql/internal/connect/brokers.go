@@ -2,6 +2,7 @@ package connect
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow"
@@ -44,6 +45,18 @@ func (mqttTopics) Read(g *dataflow.Graph, t *connector.Table) (connector.Source,
 	return readQueue(g, t, from.Unsubscribe(filtersOf(o.Text("unsubscribe"))...))
 }
 
+// share gives a query its own session, which gets copies of the messages. A shared subscription would divide them
+// among its sessions. EMQX also takes the prefix $queue/ for one.
+func (mqttTopics) share(t *connector.Table) ([]string, error) {
+	for _, filter := range filtersOf(cmp.Or(t.Options.Text("topic"), t.Name)) {
+		if first, _, _ := strings.Cut(filter, "/"); first == "$share" || first == "$queue" {
+			return nil, fmt.Errorf("it would take messages of the job's subscription with %s; declare the topic in the "+
+				"query, with another name and without that prefix", first)
+		}
+	}
+	return []string{"client_id"}, nil
+}
+
 func (mqttTopics) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataflow.Option) error {
 	o := t.Options
 	return writeQueue(rows, t, mqttServer(o).Topic(cmp.Or(o.Text("topic"), t.Name)), opts)
@@ -77,6 +90,9 @@ func (redisStreams) Read(g *dataflow.Graph, t *connector.Table) (connector.Sourc
 	}
 	return readQueue(g, t, from)
 }
+
+// share gives a query its own consumer group.
+func (redisStreams) share(*connector.Table) ([]string, error) { return []string{"group"}, nil }
 
 func (redisStreams) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataflow.Option) error {
 	to := redisStream(t)

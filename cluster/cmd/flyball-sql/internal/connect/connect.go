@@ -38,8 +38,13 @@ func (appendOnly) Upsert(_ dataflow.Table[row, row], t *connector.Table, _ ...da
 type writeOnly struct{}
 
 func (writeOnly) Read(_ *dataflow.Graph, t *connector.Table) (connector.Source, error) {
-	return connector.Source{}, t.Options.Fail("connector", "a table of '%s' cannot be read; read a view with its query",
-		t.Options.Text("connector"))
+	return connector.Source{}, refuseRead(t.Options)
+}
+
+func (writeOnly) share(t *connector.Table) ([]string, error) { return nil, refuseRead(t.Options) }
+
+func refuseRead(o *connector.Options) error {
+	return o.Fail("connector", "a table of '%s' cannot be read; read a view with its query", o.Text("connector"))
 }
 
 func readOptions(t *connector.Table) []dataflow.ReadOption[row] {

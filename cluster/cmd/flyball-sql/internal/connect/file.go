@@ -42,6 +42,9 @@ func (files) Read(g *dataflow.Graph, t *connector.Table) (s connector.Source, er
 	return s, t.Options.Err()
 }
 
+// share needs no change, because the source refuses named pipes, and a query has its own standard input.
+func (files) share(*connector.Table) ([]string, error) { return nil, nil }
+
 // parquetOptions returns the options of a source of Parquet files.
 func parquetOptions(t *connector.Table) []dataflow.ReadOption[row] {
 	opts := appendEnabled(readOptions(t), t.Options, map[string]dataflow.ReadOption[row]{

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/kafka"
@@ -29,6 +30,15 @@ func (topics) Read(g *dataflow.Graph, t *connector.Table) (s connector.Source, e
 		}, readOptions(t)))
 	}
 	return s, t.Options.Err()
+}
+
+// share leaves out the consumer group, which would get the query's positions.
+func (topics) share(t *connector.Table) ([]string, error) {
+	if strings.EqualFold(t.Options.Text("start"), "committed") {
+		return nil, errors.New("it would move the positions of its consumer group; declare the topic in the query, " +
+			"with another name and start")
+	}
+	return []string{"group"}, nil
 }
 
 func readTopic[T any](

@@ -31,6 +31,14 @@ func (jetStreams) Read(g *dataflow.Graph, t *connector.Table) (connector.Source,
 	return readStream(g, t, server.Stream(stream, listOf(o.Text("subject"))...))
 }
 
+// share refuses a durable consumer. The source of a stream or a bucket acknowledges nothing.
+func (jetStreams) share(t *connector.Table) ([]string, error) {
+	if t.Options.Text("consumer") != "" {
+		return nil, errTakesInput
+	}
+	return nil, nil
+}
+
 func readStream(g *dataflow.Graph, t *connector.Table, from nats.Stream) (s connector.Source, err error) {
 	type message = nats.Message[row]
 	o := t.Options

@@ -38,6 +38,9 @@ func (buckets) Read(g *dataflow.Graph, t *connector.Table) (s connector.Source, 
 	return s, t.Options.Err()
 }
 
+// share needs no change, because the source only lists and gets objects.
+func (buckets) share(*connector.Table) ([]string, error) { return nil, nil }
+
 func readObjects[T any](
 	g *dataflow.Graph, t *connector.Table, f format.File[T], opts []dataflow.ReadOption[T],
 ) dataflow.Stream[T] {

@@ -82,6 +82,9 @@ func (d *databases) Read(g *dataflow.Graph, t *connector.Table) (s connector.Sou
 	return s, nil
 }
 
+// share needs no change, because each state has its own slot.
+func (*databases) share(*connector.Table) ([]string, error) { return nil, nil }
+
 // feedOf returns the feed of a table, and adds it if it is new.
 func (d *databases) feedOf(g *dataflow.Graph, t *connector.Table, o feedOptions) (*feed, error) {
 	if err := t.Options.Err(); err != nil {

@@ -114,9 +114,11 @@ TABLE hooks -- no semicolon`
 	for query, want := range map[string]string{
 		"SELECT most FROM best":         "(connector = 'kafka', brokers = 'k:9092'\n",
 		"SELECT\n nothing FROM best":    "error: query:2:2:",
-		"TABLE hooks":                   "error: job.sql:2:1: a query on hooks would take requests",
+		"TABLE hooks":                   "error: job.sql:2:1: a query cannot read hooks: it would take input",
 		"TABLE target":                  "error: the script writes target",
 		"INSERT INTO target VALUES (1)": "error: only prints",
+
+		"CREATE TABLE own (n int) WITH (connector = 'rabbitmq'); TABLE own": "error: query:1:1: a query cannot read own",
 	} {
 		text, err := WithQuery("job.sql", script, query)
 		got := fmt.Sprint("error: ", err)

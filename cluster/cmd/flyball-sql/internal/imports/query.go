@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/flyball-stream/flyball/dataflow/sql/connector"
+	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/connect"
 	"github.com/flyball-stream/flyball/dataflow/sql/outline"
 )
 
@@ -46,6 +46,14 @@ func WithQuery(file, text, query string) (string, error) {
 			}
 		}
 	}
+	for _, st := range s.Statements {
+		if st.Verb != outline.CreateTable || !c.needed[st.Name.Key()] {
+			continue
+		}
+		if err := c.shareSource(st); err != nil {
+			return "", s.Locate(st.Start, err)
+		}
+	}
 	return edited(s.Text, c.edits), nil
 }
 
@@ -69,10 +77,6 @@ func (c *cut) visit(st *outline.Statement) error {
 		return nil
 	case st.Verb == outline.CreateAs:
 		c.makeView(st)
-	case st.Verb == outline.CreateTable:
-		if err := c.shareSource(st); err != nil {
-			return err
-		}
 	}
 	c.need(st)
 	return nil
@@ -101,21 +105,16 @@ func (c *cut) makeView(st *outline.Statement) {
 
 // shareSource lets the query read a table without any effect on the script's job.
 func (c *cut) shareSource(st *outline.Statement) error {
-	o := st.Options
-	if strings.EqualFold(o.Text("connector"), "http") {
-		return fmt.Errorf("a query on %s would take requests that are meant for the script's job; to see its rows, "+
-			"use the command tap", st.Name)
+	if st.OptionsErr != nil {
+		return st.OptionsErr
 	}
-	i := slices.IndexFunc(o.List, func(x connector.Option) bool { return x.Name == "group" })
-	if i < 0 {
-		return nil
+	kept, err := connect.Share(st.Name.Name, st.Options)
+	if err != nil {
+		return fmt.Errorf("a query cannot read %s: %w", st.Name, err)
 	}
-	if strings.EqualFold(o.Text("start"), "committed") {
-		return fmt.Errorf("a query on %s would move the positions of its consumer group; declare the topic in the "+
-			"query, with another start", st.Name)
+	if all := st.Options.List; len(kept) < len(all) {
+		span := outline.Span{Start: all[0].At.Offset, End: st.OptionsEnd}
+		c.edits = append(c.edits, edit{span, joined(kept, optionText) + c.Resume(span.End)})
 	}
-	span := outline.Span{Start: o.List[0].At.Offset, End: st.OptionsEnd}
-	others := slices.Delete(slices.Clone(o.List), i, i+1)
-	c.edits = append(c.edits, edit{span, joined(others, optionText) + c.Resume(span.End)})
 	return nil
 }
