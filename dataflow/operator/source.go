@@ -222,10 +222,10 @@ type Reader interface {
 // on the connection that it reads from. Unlike a [Committer], it is called on the host
 // that reads.
 type Acknowledger interface {
-	// Acknowledge is called when a checkpoint is durable, with the offset that the
-	// checkpoint has of the split. The offset is one that this reader has returned, and may
-	// be the same as in the last call. An error is logged, and the next checkpoint calls
-	// again. Otherwise an idle flow may make only one call in an hour.
+	// Acknowledge is called when a checkpoint or a commit is durable, with the offset that
+	// it has of the split. The offset is one that this reader has returned, and may be the
+	// same as in the last call. An error is logged, and the next checkpoint calls again.
+	// Otherwise an idle flow may make only one call in an hour.
 	//
 	// If a bucket is written behind, the call comes when the bucket has the checkpoint, and
 	// is skipped if the bucket has a later one by then.

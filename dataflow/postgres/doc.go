@@ -46,8 +46,8 @@
 // slow. Keys other than integers and UUIDs cost a query for each batch of changes during the first snapshot.
 //
 // Writes to other tables and databases move the slot, too. In pg_stat_replication, flush_lsn and replay_lsn are the
-// latest checkpoint. flush_lsn is NULL if synchronous_standby_names could mean the flow, because commits would then
-// wait for checkpoints.
+// flow's latest commit. flush_lsn is NULL if synchronous_standby_names could mean the flow, because the database's
+// transactions would then wait for the flow's commits.
 //
 // The gauge lag_seconds is 0 while the reader is within about two seconds. The latency since arrival counts from each
 // commit, and leaves out snapshots. The counters rereads and gaps count those events, and swept of the step NAME/rows
@@ -74,9 +74,8 @@
 //
 // flyball_ledger has one row for each [Write] and two for each [WriteTable] of a state directory. They may be deleted
 // when that directory is gone. flyball_spill holds the records that exceed the outbox's memory, and the keys of a fill
-// with [DeleteOthers]. Such a fill ends by deleting the other rows in transactions of 4,096; the counter swept_rows
-// counts them. Fills resume after a crash. Records from before a fill that the table no longer takes do not stop the
-// flow.
+// with [DeleteOthers]. Such a fill deletes the other rows in its last transaction; the counter swept_rows counts them.
+// Fills resume after a crash. Records from before a fill that the table no longer takes do not stop the flow.
 //
 // If a run ends just before a fill's transaction, and the next one needs another fill, DeleteOthers first completes the
 // earlier one. It skips that fill if the table refuses a part of it, or is no longer the target. Records of other sinks

@@ -71,7 +71,8 @@ func NoSnapshot() TableOption { return func(t *followed) { t.skipsSnapshot = tru
 
 // Reread reads all rows of the table again, once for each new label, such as "2027-03 with discounts". That is needed
 // after a column has got another type. The flow keeps its state, and changes go on meanwhile.
-// [ReadTable] then deletes the rows that are gone. Until it has done so, rows may be out of date or go back in time.
+// [ReadTable] then deletes the rows that are gone. Until it has done so, results are held back; only raw updates may be
+// out of date or go back in time.
 //
 // The flag -reread, the command reread and the option [AutoReread] do the same without a new label.
 func Reread(label string) TableOption { return func(t *followed) { t.label = label } }

@@ -41,8 +41,8 @@ const (
 // Write appends a row to a table for each record, exactly once. T is a struct with a field for each column that it
 // sets, or the value of the only column that has no default.
 //
-// Rows become visible when their checkpoint is durable. All sinks of a flow with the same [Database] commit a
-// checkpoint in one transaction. They record it in the table flyball_ledger, which they create next to their target.
+// Rows become visible at each commit of the flow. All sinks of a flow with the same [Database] write a commit in one
+// transaction. They record it in the table flyball_ledger, which they create next to their target.
 // While the server is unavailable, the flow waits.
 //
 // A record that the table does not take goes to the policy of [dataflow.OnRefused].
