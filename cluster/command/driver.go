@@ -16,6 +16,8 @@ type Driver struct {
 	// Name, Args, Usage and Flags are as in a [Command].
 	Name, Args, Usage string
 	Flags             any
+	// RunHelp replaces the help texts of some flags of run, with their defaults. The text "-" hides a flag.
+	RunHelp map[string]string
 	// Examples has lines for the help text, in which PROG stands for the program.
 	Examples string
 	// Run executes the command. Ctx ends when the program is interrupted.
@@ -36,7 +38,7 @@ func (a *app) driverCommand(d Driver) *cli.Command {
 	return &cli.Command{
 		Name: d.Name, ArgsUsage: d.Args, Usage: d.Usage,
 		Description: "Examples:" + strings.ReplaceAll(d.Examples, "PROG", a.name()),
-		Flags:       slices.Concat(flags(own, strings.ToUpper(d.Name[:1])+d.Name[1:]), a.runFlags()),
+		Flags:       slices.Concat(flags(own, strings.ToUpper(d.Name[:1])+d.Name[1:]), withHelp(a.runFlags(), d.RunHelp)),
 		Action: func(ctx context.Context, cmd *cli.Command) error {
 			ctx, done := a.interruptible(ctx)
 			defer done()
@@ -44,6 +46,19 @@ func (a *app) driverCommand(d Driver) *cli.Command {
 			return d.Run(ctx, driverHost{a, cmd}, cmd.Args().Slice())
 		},
 	}
+}
+
+// withHelp applies [Driver.RunHelp] to flags. It leaves their params alone, because other commands share these.
+func withHelp(list []cli.Flag, texts map[string]string) []cli.Flag {
+	for _, flag := range list {
+		f := flag.(*cli.GenericFlag)
+		if help, ok := texts[f.Name]; ok {
+			shown := param{help: help, kind: f.Value.(*param).kind}
+			f.Usage, f.Hidden = help, help == hidden
+			f.SetStringer(func(cli.Flag) string { return shown.usage(f.Name) })
+		}
+	}
+	return list
 }
 
 // A Host is the program as a [Driver] sees it. Only Say and Warn may be called during Run.

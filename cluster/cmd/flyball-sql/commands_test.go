@@ -33,6 +33,18 @@ func TestCommandLine(t *testing.T) {
 	u.run(1, "submit c.sql -to "+port.Reserve(t), "flyball-sql: c.sql:2:8") // before any request
 }
 
+func TestHelpOfKeep(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	help := u.run(0, "help keep", "-latency (default 10s)", "(default 40ms without -interval)", "(default keep)")
+	for _, text := range []string{"(default 1s)", "-copies-url", "-standby", "-drop-state"} {
+		if strings.Contains(help, text) {
+			t.Errorf("the help of keep has %q", text)
+		}
+		u.run(0, "help run", text)
+	}
+}
+
 const salesScript = `
 CREATE TABLE sales (item int, amount int) WITH (connector = 'file', path = 'sales.csv', follow = true, header = false);
 CREATE TABLE items (item int PRIMARY KEY, shelf int)

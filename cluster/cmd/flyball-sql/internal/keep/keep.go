@@ -21,7 +21,11 @@ const (
 	exitOpen = 4 // a table differs, but its view may have several right answers
 )
 
-const defaultJob = "keep"
+const (
+	defaultJob      = "keep"
+	defaultInterval = "10s"
+	defaultLatency  = "40ms"
+)
 
 type flags struct {
 	Check       bool   `help:"say which views qualify, and why not; changes nothing"`
@@ -29,6 +33,17 @@ type flags struct {
 	Remove      bool   `help:"drop the tables of the views, or without a view all that keep has made"`
 	Suffix      string `default:"_live" help:"end of the names of new tables"`
 	Publication string `help:"existing publication for a new job, if the user does not own the tables"`
+}
+
+// runHelp describes the flags of run that [keeper.setFlags] treats differently, and hides those that it always sets.
+var runHelp = map[string]string{
+	"job":      "name of the job that keeps the views (default " + defaultJob + ")",
+	"state":    "directory for checkpoints, without standbys; by default they are in the database",
+	"interval": "time between checkpoints, and commits if set without -latency (default " + defaultInterval + ")",
+	"latency":  "goal: time from a write to its results; paces commits (default " + defaultLatency + " without -interval)",
+
+	"copies-url": "-", "standby": "-", "drop-state": "-",
+	"copies-lag": "upload checkpoints to the database in the background, at most this late",
 }
 
 const examples = `
@@ -43,7 +58,7 @@ func Driver() command.Driver {
 	f := new(flags)
 	return command.Driver{
 		Name: "keep", Args: "URL [VIEW]...", Usage: "keep views of PostgreSQL current, as tables in their database",
-		Flags: f, Examples: examples,
+		Flags: f, RunHelp: runHelp, Examples: examples,
 		Run: func(ctx context.Context, h command.Host, args []string) error {
 			k := &keeper{flags: *f, host: h, jobName: h.Flag("job"), db: database{address: args[0]}}
 			return k.execute(ctx, args[1:])

@@ -117,10 +117,10 @@ func findJob(jobs []*job, name string) *job {
 // its own directory below -state, in which it meets no other script's state.
 func (k *keeper) setFlags(j *job) error {
 	flags := map[string]string{
-		"job": j.Name, "drop-state": "true", "interval": cmp.Or(k.host.Flag("interval"), "10s"),
+		"job": j.Name, "drop-state": "true", "interval": cmp.Or(k.host.Flag("interval"), defaultInterval),
 	}
 	if k.host.Flag("interval") == "" && cmp.Or(k.host.Flag("governor"), "governor") == "governor" {
-		flags["latency"] = cmp.Or(k.host.Flag("latency"), "40ms")
+		flags["latency"] = cmp.Or(k.host.Flag("latency"), defaultLatency)
 	}
 	switch dir := k.host.Flag("state"); {
 	case k.Publication != "" && k.Publication != j.Publication:
