@@ -28,6 +28,7 @@ type layout struct {
 	othersAt       []int    // all columns outside the key, if the table has partitions
 	keyErr, rowErr error    // why the key or the row cannot be read
 	oldKey, newKey [][]byte // of the current change
+	enums          []enumColumn
 }
 
 func (r *reader) describe(message []byte) error {
@@ -50,6 +51,7 @@ func (r *reader) describe(message []byte) error {
 			}
 			l = newLayout(b, &m)
 		}
+		l.findEnums()
 		rel.layouts = append(rel.layouts, l)
 	}
 	return nil
@@ -124,6 +126,9 @@ func (r *reader) applyChange(kind byte, isFirst bool) error {
 			return err
 		}
 		if err := r.checkBeforeMark(l.binding, kind); err != nil {
+			return err
+		}
+		if err := r.checkLabels(l); err != nil {
 			return err
 		}
 		if err := r.meetSnapshot(l); err != nil {

@@ -55,6 +55,12 @@ func arraySetter(t reflect.Type, oid uint32) setter {
 	}
 }
 
+// Elements returns the texts in the first dimension of an array, with nil for NULL, or false if text is no array.
+func Elements(text []byte) ([][]byte, bool) {
+	elements, _, ok := splitArray(text)
+	return elements, ok
+}
+
 // splitArray returns the elements of the first dimension without their quotes, and nil for NULL. It drops the bounds.
 func splitArray(text []byte) (elements [][]byte, areArrays, ok bool) {
 	if bytes.HasPrefix(text, []byte("[")) {
