@@ -46,8 +46,8 @@
 // slow. Keys other than integers and UUIDs cost a query for each batch of changes during the first snapshot.
 //
 // Writes to other tables and databases move the slot, too. In pg_stat_replication, flush_lsn and replay_lsn are the
-// latest checkpoint. flush_lsn is NULL if synchronous_standby_names could mean the flow, because commits would then
-// wait for checkpoints.
+// flow's latest commit. flush_lsn is NULL if synchronous_standby_names could mean the flow, because the database's
+// transactions would then wait for the flow's commits.
 //
 // The gauge lag_seconds is 0 while the reader is within about two seconds. The latency since arrival counts from each
 // commit, and leaves out snapshots. The counters rereads and gaps count those events, and swept of the step NAME/rows
