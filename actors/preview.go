@@ -104,7 +104,11 @@ func (r *Resumption) findState(ctx context.Context, g *plan.Graph, cfg Config) (
 		})
 	}
 	if r.IsInUse = errors.Is(err, snapshot.ErrLocked); r.IsInUse {
-		return stateInUse(g, cfg)
+		p, err := stateInUse(g, cfg)
+		if err == nil {
+			_ = p.addBucketLog(ctx, cfg) // the process that has the directory needs no log
+		}
+		return p, err
 	}
 	if err != nil && (!errors.Is(err, fs.ErrNotExist) || cfg.From != 0 && cfg.Bucket == nil) {
 		return prospect{}, err
@@ -119,7 +123,22 @@ func (r *Resumption) findState(ctx context.Context, g *plan.Graph, cfg Config) (
 	}
 	p, err := foresee(store, b, cfg.From)
 	p.isOwned = cfg.Bucket == nil
+	if err == nil {
+		err = p.addBucketLog(ctx, cfg)
+	}
 	return p, err
+}
+
+// addBucketLog advances the state to the last commit in the bucket, unless the user has named a checkpoint.
+func (p *prospect) addBucketLog(ctx context.Context, cfg Config) error {
+	if cfg.From != 0 {
+		return nil
+	}
+	last, err := bucket.LastCommit(ctx, cfg.Bucket, cfg.Logger, p.manifest)
+	if err == nil && last != p.manifest {
+		p.manifest, p.kept = last, append(p.kept, last.ID)
+	}
+	return err
 }
 
 // stateInUse returns the state in a directory that another process has open. That process owns the bucket, too.

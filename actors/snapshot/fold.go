@@ -133,6 +133,19 @@ func (s *Store) FoldRecords(g Generation, base *Manifest, files []*commitlog.Fil
 
 func (s *Store) foldFiles(g Generation, files []*commitlog.File, upto uint64) (_ Fold, err error) {
 	defer wrap(&err, "fold the commit log up to number %d", upto)
+	foldPoint.Hit()
+	w := s.newStager(g)
+	fold, err := foldWith(files, upto, func(segment Segment, data []byte) (Ref, error) {
+		return w.put(segment, upto, data)
+	})
+	if err != nil {
+		return fold, err
+	}
+	return fold, w.Flush()
+}
+
+// foldWith merges the changes of the commits up to a number, and calls put with each segment.
+func foldWith(files []*commitlog.File, upto uint64, put func(Segment, []byte) (Ref, error)) (Fold, error) {
 	type owner struct {
 		step, state string
 		subtask     int
@@ -150,14 +163,12 @@ func (s *Store) foldFiles(g Generation, files []*commitlog.File, upto uint64) (_
 		return fold, err
 	}
 
-	foldPoint.Hit()
-	w := s.newStager(g)
 	for _, o := range owners {
 		for b := range replays[o].Blocks() {
 			segment := Segment{
 				Step: o.step, State: o.state, KeyGroup: uint16(b.Group), Kind: Delta, Entries: uint32(b.Entries),
 			}
-			ref, err := w.put(segment, upto, b.Data)
+			ref, err := put(segment, b.Data)
 			if err != nil {
 				return fold, err
 			}
@@ -165,7 +176,7 @@ func (s *Store) foldFiles(g Generation, files []*commitlog.File, upto uint64) (_
 		}
 		delete(replays, o)
 	}
-	return fold, w.Flush()
+	return fold, nil
 }
 
 // Folded returns the checkpoint that a generation makes of m and the fold of its log up to a number.
@@ -287,17 +298,11 @@ func LastCommit(dir string, m *Manifest) (*Manifest, error) {
 
 // AtLastCommit is [LastCommit] for a log that the caller has read.
 func (m *Manifest) AtLastCommit(files []*commitlog.File) (*Manifest, error) {
-	var segments []FoldedSegment
-	fold, err := replay(files, math.MaxUint64, func(c Changes) error {
-		s := FoldedSegment{Ref{Segment: Segment{Step: c.Step, State: c.State, Kind: Delta, Entries: 1}}, c.Subtask}
-		if !slices.Contains(segments, s) {
-			segments = append(segments, s)
-		}
-		return nil
+	fold, err := foldWith(files, math.MaxUint64, func(segment Segment, data []byte) (Ref, error) {
+		return Ref{Segment: segment, Bytes: uint32(len(data))}, nil
 	})
 	if err != nil || len(fold.Commit.Tasks) == 0 {
 		return m, err
 	}
-	fold.Segments = segments
 	return m.Folded(m.Generation, fold, fold.ID)
 }

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,7 +89,7 @@ func (a *app) exportFromBucket(ctx context.Context, id uint64, path string) erro
 	if _, err := os.Lstat(path); err == nil && path != "-" { // before the download
 		return fmt.Errorf("export checkpoint %d: %s exists; name a new file", id, path)
 	}
-	return a.withDownload(ctx, id, func(s *snapshot.Store) error {
+	return a.withDownload(ctx, id, func(s *snapshot.Store, id uint64) error {
 		done, err := a.writeArchive(ctx, s, id, path)
 		if err != nil {
 			return err
@@ -99,14 +98,36 @@ func (a *app) exportFromBucket(ctx context.Context, id uint64, path string) erro
 	})
 }
 
-// withDownload calls f with a temporary state directory that has a checkpoint of the bucket, or the latest for 0.
-func (a *app) withDownload(ctx context.Context, id uint64, f func(*snapshot.Store) error) (err error) {
+// chooseDownload returns id, or for 0 the latest checkpoint or commit of a bucket. It warns if the choice is the newest
+// checkpoint and lacks commits.
+func (a *app) chooseDownload(ctx context.Context, b *remote.Bucket, s *remote.Survey, id uint64) (uint64, error) {
+	if id != 0 && id != s.Newest() {
+		return id, nil
+	}
+	switch latest, err := b.Latest(ctx, s); {
+	case errors.As(err, new(snapshot.Damage)):
+		a.warn(fmt.Sprintf("the latest commits are lost; this is the state before them: %v", err))
+	case err != nil:
+		return 0, err
+	case latest == 0:
+		return 0, errors.New("the flow has taken no checkpoint yet")
+	case id == 0:
+		return latest, nil
+	case latest > id:
+		a.warn(fmt.Sprintf("checkpoint %d lacks the commits after it; to include them, name %d", id, latest))
+	}
+	return s.Newest(), nil
+}
+
+// withDownload calls f with a temporary state directory that has a checkpoint or commit of the bucket, or the latest
+// for 0, and with its number.
+func (a *app) withDownload(ctx context.Context, id uint64, f func(*snapshot.Store, uint64) error) (err error) {
 	b, s, err := a.survey(ctx)
 	if err != nil {
 		return err
 	}
-	if id = cmp.Or(id, s.Newest()); id == 0 {
-		return errors.New("the flow has taken no checkpoint yet")
+	if id, err = a.chooseDownload(ctx, b, s, id); err != nil {
+		return err
 	}
 	dir, err := os.MkdirTemp("", "flyball-download-")
 	if err != nil {
@@ -122,7 +143,7 @@ func (a *app) withDownload(ctx context.Context, id uint64, f func(*snapshot.Stor
 	if err != nil {
 		return fmt.Errorf("download checkpoint %d: %w", id, err)
 	}
-	return errors.Join(f(store), store.Close())
+	return errors.Join(f(store, id), store.Close())
 }
 
 // errNeedsOwner is the error of a command that would have to write the bucket's catalogue.

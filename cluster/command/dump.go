@@ -39,7 +39,7 @@ func (a *app) dumpCheckpoint(ctx context.Context, cmd *cli.Command) (err error) 
 	}
 	dump := func(r *restore.Restored) error { return a.dumpStep(ctx, r, cmd.Args().Get(1)) }
 	if a.inBucket() {
-		return a.withDownload(ctx, id, func(s *snapshot.Store) error { return viewState(s, s.List()[0].ID, dump) })
+		return a.withDownload(ctx, id, func(s *snapshot.Store, id uint64) error { return viewState(s, id, dump) })
 	}
 	return a.viewCheckpoint(id, dump)
 }

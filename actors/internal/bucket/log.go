@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/snapshot/remote"
@@ -36,9 +37,7 @@ func (t *Tier) FoldLog(
 	skipped = errors.As(err, new(snapshot.Damage)) || errors.Is(err, remote.ErrNoLog)
 	switch {
 	case skipped && (t.local.From == 0 || !t.cfg.AllowRepeats):
-		return nil, false, operator.Permanent(fmt.Errorf("the commits after checkpoint %d were logged in %s: %w; "+
-			"restore or name that store (-copies-url), or write their output again with -from %[1]d -allow-repeats",
-			base.ID, base.Bucket, err))
+		return nil, false, explainLostCommits(base, err)
 	case skipped:
 		t.job.Log.Error("skipping the commits after a checkpoint", "checkpoint", base.ID, "damage", err)
 		err = store.SkipNumbers(g, base.ID)
@@ -48,6 +47,25 @@ func (t *Tier) FoldLog(
 	}
 	m, err = store.FoldRecords(g, base, files)
 	return m, skipped, err
+}
+
+// LastCommit returns the manifest that [Tier.FoldLog] would make of a checkpoint, or base itself if the bucket has no
+// commit after it. C and base may be nil. It changes nothing, and the segments of the commits cannot be read.
+func LastCommit(ctx context.Context, c *Config, log *slog.Logger, base *snapshot.Manifest) (*snapshot.Manifest, error) {
+	if c == nil {
+		return base, nil
+	}
+	m, err := remote.New(c.Store, c.URL, log).LastCommitAfter(ctx, base)
+	if errors.As(err, new(snapshot.Damage)) {
+		err = explainLostCommits(base, err)
+	}
+	return m, err
+}
+
+func explainLostCommits(base *snapshot.Manifest, cause error) error {
+	return operator.Permanent(fmt.Errorf("the commits after checkpoint %d were logged in %s: %w; "+
+		"restore or name that store (-copies-url), or write their output again with -from %[1]d -allow-repeats",
+		base.ID, base.Bucket, cause))
 }
 
 // CheckLogIsReachable refuses to resume without a bucket from a checkpoint, which may be nil, whose log is in one. From

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/flyball-stream/flyball/actors/internal/commitlog"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 )
@@ -28,8 +29,22 @@ func (s *Survey) IsBehind() bool { return s.head != nil && s.head.Behind }
 // Newest returns the number of the head, or 0.
 func (s *Survey) Newest() uint64 { return s.newest.Number }
 
-// Manifests returns the kept checkpoints, the oldest first. Its error joins a [snapshot.Damage] for each one that
-// cannot be read or lacks a pack.
+func (s *Survey) hasIntactHead() bool { return s.head != nil && s.damage == nil }
+
+// Latest returns the number of the last commit after the head, or else [Survey.Newest], also with an error.
+func (b *Bucket) Latest(ctx context.Context, s *Survey) (uint64, error) {
+	if !s.hasIntactHead() || !s.head.Manifest.HasLogInBucket() {
+		return s.Newest(), nil
+	}
+	m, err := b.LastCommit(ctx, s)
+	if err != nil {
+		return s.Newest(), err
+	}
+	return m.ID, nil
+}
+
+// Manifests returns the kept checkpoints, the oldest first, and then the last commit after them. Its error joins a
+// [snapshot.Damage] for each one that cannot be read or lacks a pack.
 func (b *Bucket) Manifests(ctx context.Context, s *Survey) (all []*snapshot.Manifest, err error) {
 	var damage []error
 	for _, number := range s.numbers() {
@@ -43,13 +58,29 @@ func (b *Bucket) Manifests(ctx context.Context, s *Survey) (all []*snapshot.Mani
 			return nil, err
 		}
 	}
+
+	if n := len(all); n > 0 && all[n-1].ID == s.Newest() {
+		switch last, err := b.LastCommitAfter(ctx, all[n-1]); {
+		case isDamage(err):
+			damage = append(damage, err)
+		case err != nil:
+			return nil, err
+		case last.ID > s.Newest():
+			all = append(all, last)
+		}
+	}
 	return all, errors.Join(append(damage, blame(s.damage, s.newest.Number))...)
 }
 
-// Verify reads a checkpoint, and the log of the newest one, and compares their checksums. It calls progress with the
-// bytes of each segment.
+// Verify reads a checkpoint, and the log of the newest one, and compares their checksums. For a commit it reads the
+// newest checkpoint and the log up to that commit. It calls progress with the bytes of each segment.
 func (b *Bucket) Verify(ctx context.Context, s *Survey, number uint64, progress func(bytes int)) error {
-	if number == s.newest.Number && s.damage == nil {
+	switch log, err := b.findCommit(ctx, s, number); {
+	case err != nil:
+		return err
+	case log != nil:
+		number = s.Newest()
+	case number == s.Newest() && s.damage == nil:
 		if _, err := b.LastCommit(ctx, s); err != nil {
 			return err
 		}
@@ -69,10 +100,18 @@ func (b *Bucket) Verify(ctx context.Context, s *Survey, number uint64, progress 
 	})
 }
 
-// Copy downloads a checkpoint into a new state directory, which the caller closes.
+// Copy downloads a checkpoint into a new state directory, which the caller closes. For a commit it downloads the newest
+// checkpoint, and folds the log into another one with the number of the commit.
 func (b *Bucket) Copy(
 	ctx context.Context, s *Survey, number uint64, dir string, progress func(Progress),
 ) (store *snapshot.Store, err error) {
+	log, err := b.findCommit(ctx, s, number)
+	if err != nil {
+		return nil, err
+	}
+	if log != nil {
+		number = s.Newest()
+	}
 	err = b.inspect(ctx, s, number, func(r *record) (err error) {
 		store, err = snapshot.Open(snapshot.Config{Dir: dir, Flow: r.Identity.Flow, Retain: math.MaxInt, Logger: b.log})
 		if err != nil {
@@ -83,8 +122,11 @@ func (b *Bucket) Copy(
 			w.cfg.Generation, err = store.Begin(ctx, r.Manifest.Generation)
 		}
 		if err == nil {
-			r.Manifest.Log = nil // the copy is the checkpoint alone
+			r.Manifest.Log = nil // the copy does not depend on the bucket
 			err = newFetcher(w, progress).fetch(ctx, r)
+		}
+		if err == nil && log != nil {
+			err = foldInto(store, w.cfg.Generation, r.Manifest.ID, log)
 		}
 		if err != nil {
 			return errors.Join(err, store.Close())
@@ -94,11 +136,29 @@ func (b *Bucket) Copy(
 	return store, err
 }
 
+// foldInto adds the checkpoint of the last commit in a log to a store that has its base.
+func foldInto(store *snapshot.Store, g snapshot.Generation, base uint64, log []*commitlog.File) error {
+	m, err := store.Load(base)
+	if err != nil {
+		return err
+	}
+	if m, err = store.FoldRecords(g, m, log); err != nil {
+		return err
+	}
+	return store.Replace(g, m)
+}
+
 // DeleteSavepoint deletes the record of a savepoint, which no writer reads after its start. The next writer frees the
 // packs, or uploads the savepoint again if its store has it.
 func (b *Bucket) DeleteSavepoint(ctx context.Context, s *Survey, number uint64, force bool) error {
+	log, err := b.findCommit(ctx, s, number)
+	if err != nil {
+		return err
+	}
 	k, ok := s.findSavepoint(number)
 	switch _, isKept := s.find(number); {
+	case log != nil:
+		return errors.New("it is a commit, which a restart needs; " + s.startOver())
 	case number == s.newest.Number:
 		return errors.New("it is the newest, which a restart needs; " + s.startOver())
 	case !isKept:

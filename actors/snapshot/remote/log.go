@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/klauspost/compress/s2"
@@ -108,22 +109,51 @@ func (b *Bucket) LastCommit(ctx context.Context, s *Survey) (*snapshot.Manifest,
 	if s.head == nil {
 		return nil, s.damage
 	}
-	m := s.head.Manifest
+	return b.LastCommitAfter(ctx, s.head.Manifest)
+}
+
+// LastCommitAfter is [Bucket.LastCommit] for any checkpoint from which a start would resume, or for nil.
+func (b *Bucket) LastCommitAfter(ctx context.Context, m *snapshot.Manifest) (*snapshot.Manifest, error) {
+	files, err := b.peekLog(ctx, m, math.MaxUint64)
+	if err != nil || files == nil {
+		return m, err
+	}
+	return m.AtLastCommit(files)
+}
+
+// peekLog reads the log after a checkpoint up to a number, without a claim. It returns nil if a running flow has cut
+// the log.
+func (b *Bucket) peekLog(ctx context.Context, m *snapshot.Manifest, upto uint64) ([]*commitlog.File, error) {
 	if !m.HasLogInBucket() {
-		return m, nil
+		return nil, nil
 	}
 	names, err := b.listEntries(ctx)
 	if err != nil {
-		return m, err
+		return nil, err
 	}
-	files, err := b.readLog(ctx, m.Info, names)
-	if err == nil {
-		return m.AtLastCommit(files)
+	files, err := b.readLog(ctx, m.Info, slices.DeleteFunc(names, func(n entryName) bool { return n.id > upto }))
+	if !isDamage(err) {
+		return files, err
 	}
-	if now, again := b.Survey(ctx); isDamage(err) && again == nil && now.newest != s.newest {
-		return m, nil
+	if now, again := b.Survey(ctx); again == nil && (now.newest.Number > m.ID || now.newest.Generation > m.Generation) {
+		return nil, nil
 	}
-	return m, blame(err, m.ID)
+	return nil, blame(err, m.ID)
+}
+
+// findCommit returns the log of the head up to a commit, or nil if no commit after the head has the number.
+func (b *Bucket) findCommit(ctx context.Context, s *Survey, number uint64) ([]*commitlog.File, error) {
+	if _, isKept := s.find(number); isKept || !s.hasIntactHead() {
+		return nil, nil
+	}
+	files, err := b.peekLog(ctx, s.head.Manifest, number)
+	if len(files) == 0 {
+		return nil, err
+	}
+	if last := files[len(files)-1]; last.Last() != number || len(last.Records) == 1 { // the first one is a marker
+		return nil, nil
+	}
+	return files, nil
 }
 
 // readLog reads the log after a checkpoint, given the entries of all logs.
