@@ -43,11 +43,17 @@ var reached = regexp.MustCompile(`at https?://([0-9.:]+)/`)
 // startNode runs the command node with more flags until the test ends, and returns its address.
 func startNode(t *testing.T, more ...string) string {
 	t.Helper()
+	return startNodeOf(t, []*dataflow.Flow{countFlow}, more...)
+}
+
+// startNodeOf is startNode for a program with other flows.
+func startNodeOf(t *testing.T, flows []*dataflow.Flow, more ...string) string {
+	t.Helper()
 	said, interrupts, over := &buffer{news: make(chan struct{}, 1)}, make(chan os.Signal, 1), make(chan int)
 	args := append([]string{"prog", "node", "-name", "a", "-listen", "127.0.0.1:0", "-data", t.TempDir()}, more...)
 	go func() {
 		over <- Run(context.Background(), Options{
-			Flows: []*dataflow.Flow{countFlow}, Args: args, Stdout: said, Stderr: said, Interrupts: interrupts,
+			Flows: flows, Args: args, Stdout: said, Stderr: said, Interrupts: interrupts,
 			Env: func(string) string { return "" },
 		})
 	}()

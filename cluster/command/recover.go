@@ -98,12 +98,14 @@ func describeRecovery(r *node.Recovery) string {
 		case j.Checkpoint == 0:
 			line("  has no checkpoint here, and begins from the start")
 		case j.Taken.IsZero():
-			line("  resumes from checkpoint %d, and needs other survivors or its bucket for a part of it", j.Checkpoint)
+			line("  resumes from %s, and needs other survivors or its bucket for a part of it", resumePoint(j))
 			line("  fails without these; an exported savepoint can then take its place (checkpoints import)")
 		default:
-			line("  resumes from checkpoint %d of %s UTC", j.Checkpoint, j.Taken.UTC().Format(time.DateTime))
+			line("  resumes from %s", resumePoint(j))
 		}
-		line("  output after that may repeat, and cannot be fenced, in: %s", strings.Join(j.Outputs, "; "))
+		if len(j.Outputs) > 0 {
+			line("  output after that may repeat, and cannot be fenced, in: %s", strings.Join(j.Outputs, "; "))
+		}
 	}
 	for _, o := range r.Orphans {
 		if o.To == "" {
@@ -111,12 +113,30 @@ func describeRecovery(r *node.Recovery) string {
 		} else {
 			line("\n%s belongs to no job of the log; submit its job with -from-state %s", o.Dir, o.To)
 		}
+		if o.HasLog {
+			line("  that has only its latest checkpoint: the commits after it are lost, and their output may repeat")
+		}
 	}
-	line("\nOutput repeats only if the lost nodes have committed later checkpoints. Input that they have " +
+	line("\nOutput repeats only if the lost nodes have made later commits. Input that they have " +
 		"acknowledged and that cannot be read again, such as webhooks, is then lost.")
 	if len(r.Others) > 0 {
 		line("These nodes must stay off with their present directories, or they may write to the same outputs: %s",
 			strings.Join(r.Others, ", "))
 	}
 	return b.String()
+}
+
+// resumePoint names the checkpoint or commit from which a job resumes.
+func resumePoint(j node.RecoveredJob) string {
+	text := fmt.Sprintf("checkpoint %d", j.Checkpoint)
+	if !j.Taken.IsZero() {
+		text += " of " + j.Taken.UTC().Format(time.DateTime) + " UTC"
+	}
+	switch {
+	case j.Commit != 0:
+		return fmt.Sprintf("commit %d, which follows %s", j.Commit, text)
+	case j.HasLog:
+		return text + " or the last commit after it"
+	}
+	return text
 }

@@ -6,7 +6,10 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/flyball-stream/flyball/cluster/internal/control"
+	"github.com/flyball-stream/flyball/cluster/node"
 	"github.com/flyball-stream/flyball/dataflow"
 )
 
@@ -54,4 +57,37 @@ func TestDisasterCommands(t *testing.T) {
 		want(t, "jobs -to "+startNode(t, "-data", data), ExitOK, "count")
 	})
 	want(t, "nodes recover -rejoin -data node", ExitOK, "-join")
+}
+
+func TestRecoveryNamesCommits(t *testing.T) {
+	const taken = "checkpoint 1 of 2026-01-02 03:04:05 UTC"
+	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	for want, j := range map[string]node.RecoveredJob{
+		taken + "\n":                                          {Taken: at},
+		"commit 5, which follows " + taken:                    {Taken: at, HasLog: true, Commit: 5},
+		taken + " or the last commit after it":                {Taken: at, HasLog: true},
+		"checkpoint 1 or the last commit after it, and needs": {HasLog: true},
+	} {
+		j.Checkpoint = 1
+		got := describeRecovery(&node.Recovery{Survivor: &control.Survivor{}, Jobs: []node.RecoveredJob{j}})
+		if !strings.Contains(got, "resumes from "+want) || strings.Contains(got, "fenced") { // the job has no sink
+			t.Errorf("got\n%s\nwant %q", got, want)
+		}
+	}
+}
+
+// TestRecoverFromCommit copies the directory of a node as a kill would leave it. The plan must name the commit that a
+// reader has seen.
+func TestRecoverFromCommit(t *testing.T) {
+	w, data, survivor := newWordServer(), t.TempDir(), t.TempDir()
+	address := startNodeOf(t, w.Flows, "-data", data)
+	w.want(t, "submit -detach -to "+address+" words -interval 1h -latency 50ms", ExitOK, "")
+	var seen string
+	for _, word := range []string{"ash", "birch", "cedar"} {
+		seen = w.commit(t, address+"/jobs/words", word)
+	}
+	if err := os.CopyFS(survivor, os.DirFS(data)); err != nil {
+		t.Fatal(err)
+	}
+	w.want(t, "nodes recover -data "+survivor, ExitFailure, "resumes from commit "+seen+", which follows checkpoint")
 }

@@ -45,12 +45,15 @@ type RecoveredJob struct {
 	Runs       bool
 	Checkpoint uint64    // from which it resumes, 0 for none
 	Taken      time.Time // when that was taken; zero unless the node has all of it
+	HasLog     bool      // commits may follow it
+	Commit     uint64    // the last of these, from which it resumes instead; 0 unless the node has all logs
 	Outputs    []string  // its sinks
 }
 
 // An Orphan is the state of a job that the log does not know.
 type Orphan struct {
 	Dir, To  string // To is "" unless the node has a whole checkpoint
+	HasLog   bool   // commits may follow that, which To lacks
 	identity string
 	from     *snapshot.Manifest
 	state    localState
@@ -116,6 +119,7 @@ func (r *Recovery) plan() error {
 		}
 		if i := slices.IndexFunc(o.state.manifests, o.state.isWhole); i >= 0 {
 			o.from = o.state.manifests[i]
+			_, o.HasLog = o.state.lastCommit(o.from)
 			o.To = filepath.Join(r.node.Dir, "recovered", filepath.Base(filepath.Dir(dir))+"-"+o.identity)
 		}
 		r.Orphans = append(r.Orphans, o)
@@ -178,6 +182,34 @@ func (s localState) isWhole(m *snapshot.Manifest) bool {
 	return m.Excerpt == nil && !slices.ContainsFunc(m.Stores(), func(id string) bool { return s.storeOf(m, id) == nil })
 }
 
+// lastCommit returns the number that a start gives to the commits after a checkpoint, and reports whether there may be
+// any. The number is 0 if a log is elsewhere or damaged.
+func (s localState) lastCommit(m *snapshot.Manifest) (number uint64, mayExist bool) {
+	if m.Log == nil {
+		return 0, false
+	}
+	var ends []snapshot.LogEnd
+	for _, id := range m.Log.Stores {
+		store := s.storeOf(m, id)
+		if store == nil || m.Log.InBucket {
+			return 0, true
+		}
+		end, err := store.LogEnd(m.LogBase())
+		if err != nil {
+			return 0, true
+		}
+		ends = append(ends, end)
+	}
+	if len(ends) == 0 {
+		return 0, true
+	}
+	shortest := slices.MinFunc(ends, func(a, b snapshot.LogEnd) int { return cmp.Compare(a.Last, b.Last) })
+	if shortest.Previous == m.ID { // it has at most a marker
+		return 0, false
+	}
+	return shortest.Last, true
+}
+
 // resumePoint returns the checkpoint from which a job goes on, and its manifest if it is whole here.
 //
 // The log may lack the confirmation of a checkpoint whose output is visible. So a later one than the log has is
@@ -205,8 +237,12 @@ func (r *Recovery) planJob(j *controlv1.Job, s localState) RecoveredJob {
 	p := RecoveredJob{Name: record.Name, Checkpoint: id, Outputs: r.outputsOf(record)}
 	if m != nil {
 		p.Taken = m.Created
+		p.Commit, p.HasLog = s.lastCommit(m)
 		j.Checkpoints = []*controlv1.Checkpoint{{Id: id, Run: uint64(m.Generation >> 32), Holders: []string{self}}}
 	} else if id != 0 {
+		p.HasLog = !slices.ContainsFunc(s.manifests, func(m *snapshot.Manifest) bool {
+			return m.ID == id && m.Log == nil
+		})
 		j.Checkpoints = []*controlv1.Checkpoint{{Id: id, Run: record.Run, Holders: record.Nodes}}
 	}
 	if place.IsOnTrial(j) { // its nodes are gone
