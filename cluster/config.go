@@ -34,7 +34,7 @@ type Config struct {
 	// goal of the whole process.
 	ControlGC bool `flag:"-"`
 
-	// State is the directory for checkpoints. The job resumes from the latest one. Without it no state is kept,
+	// State is the directory for checkpoints. The job resumes from its last commit. Without it no state is kept,
 	// except at CopiesURL.
 	State string
 	// Parallelism is the number of subtasks of each step that does not set its own. Default 1.
@@ -79,7 +79,8 @@ type Config struct {
 	// AllowRepeats resumes from a bucket that was behind, and writes some output again.
 	AllowRepeats bool
 
-	// RestartAttempts is the number of restarts in a row before the job fails. Default 10; below zero none.
+	// RestartAttempts is the number of restarts in a row before the job fails. Default 10, but 3 for errors in the
+	// flow's own functions; below zero none.
 	RestartAttempts int
 	// RestartBackoff is the wait before a restart. It doubles up to 10 s. Default 100 ms.
 	RestartBackoff time.Duration

@@ -46,7 +46,7 @@ type settings struct {
 	AllowRepeats bool          `help:"resume from a bucket that was behind, and write some output again"`
 	Standby      bool          `help:"take turns with the replicas that share -copies-url: one leads, the others wait"`
 
-	RestartAttempts int           `default:"10" want:"0 or more" help:"restarts in a row before the flow fails"`
+	RestartAttempts int           `default:"10" want:"0 or more" help:"restarts in a row; unless set, 3 if your code fails"`
 	RestartBackoff  time.Duration `default:"100ms" want:"more than 0" help:"wait before a restart; doubles up to 10s"`
 
 	Credits     int           `default:"64" want:"more than 0" help:"most batches in flight on each channel"`

@@ -56,11 +56,14 @@ func (i *invocation) config() actors.Config {
 		Mode: tune.Mode(s.Tune), Processors: s.TuneProcessors, MaxParallelism: s.TuneMaxParallelism,
 	}
 
-	setsInterval := slices.ContainsFunc(i.settingFlags, func(p *param) bool {
-		return p.name == "interval" && len(p.given) > 0
-	})
-	if !setsInterval || s.Latency > 0 {
+	isGiven := func(name string) bool {
+		return slices.ContainsFunc(i.settingFlags, func(p *param) bool { return p.name == name && len(p.given) > 0 })
+	}
+	if !isGiven("interval") || s.Latency > 0 {
 		cfg.CommitGap = cfg.Goals.CommitGap()
+	}
+	if isGiven("restart-attempts") { // otherwise the flow's own functions have the engine's lower default
+		cfg.Restart.UserAttempts = cfg.Restart.Attempts
 	}
 
 	unused := "batch-checkpoint" // of the two flags for the time between checkpoints
