@@ -79,3 +79,13 @@ func TestWarningsAboutServedTable(t *testing.T) {
 		}
 	}
 }
+
+func TestTopOfServedTable(t *testing.T) {
+	w := newWordServer()
+	address := w.start(t, "")
+	w.commit(t, address, "ash")
+	got := w.want(t, "top -http "+address, ExitOK, "")
+	if strings.Contains(got, "written") || !regexp.MustCompile(`\nserves +words\n`).MatchString(got) {
+		t.Errorf("got\n%s", got)
+	}
+}

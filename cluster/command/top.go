@@ -96,7 +96,11 @@ func askOverview(ctx context.Context, c *connection, job string) (answer proto.M
 	if err != nil {
 		return nil, "", err
 	}
-	return r, overview.Text(r.Overview), nil
+	var plan *nodev1.GetPlanResponse
+	if o := r.Overview; o.PlanVersion != "" && o.Tiles.GetRecordsWritten() == 0 { // the job may have no sink
+		plan, _ = ask(ctx, c, api.GetPlan, &nodev1.GetPlanRequest{Name: job}) // it fails if the job has just ended
+	}
+	return r, overview.Text(r.Overview, plan.GetPlan()), nil
 }
 
 // printOverview prints an answer as text or as JSON. If more may follow, an empty line ends the text.

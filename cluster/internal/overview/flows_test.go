@@ -70,7 +70,7 @@ func testBottleneck(t *testing.T, c bottleneck.Case) {
 	}
 	m := statusOf(job, !c.Computes)
 	o := Of(m)
-	t.Log(Text(o))
+	t.Log(Text(o, nil))
 	checkAgreement(t, m, o)
 
 	want := nodev1.Verdict_VERDICT_BEHIND
@@ -152,7 +152,7 @@ func watch(t *testing.T, cfg actors.Config, build func(g *dataflow.Graph), f fun
 				return
 			}
 		}
-		t.Errorf("after 100 seconds:\n%s", Text(Of(statusOf(job, true))))
+		t.Errorf("after 100 seconds:\n%s", Text(Of(statusOf(job, true)), nil))
 	})
 }
 
@@ -196,7 +196,7 @@ func TestRates(t *testing.T) {
 			t.Errorf("got the rates %v, want %v", got, want)
 		}
 		if o.Sentence != "Job j keeps up." || len(o.Findings) > 0 || o.Tiles.MemoryBytes == 0 {
-			t.Errorf("got\n%s", Text(o))
+			t.Errorf("got\n%s", Text(o, nil))
 		}
 		if types := findStep(m.Plan, "count").Outputs; !slices.Equal(types, []string{"operator.Entry[int64,int64]"}) {
 			t.Errorf("the records of count are %q", types)
@@ -211,7 +211,7 @@ func TestMicroBatches(t *testing.T) {
 	cfg.MicroBatch.Policy = func() governor.BatchPolicy { return governor.FixedBatch(math.MaxInt32) }
 	watch(t, cfg, func(g *dataflow.Graph) { count(t, numbers(g, "in", -1, 100), 0) }, func(m *nodev1.Status) bool {
 		if o := Of(m); isMeasured(m) && o.Sentence != "Job j keeps up." {
-			t.Errorf("got\n%s", Text(o))
+			t.Errorf("got\n%s", Text(o, nil))
 		}
 		return isMeasured(m)
 	})
@@ -230,7 +230,7 @@ func TestEndedSource(t *testing.T) {
 		why, _ := report.Explain(status.Stats(m))
 		if o.Sentence != "Job j keeps up." || strings.Contains(why, "would help") ||
 			!strings.Contains(why, "the end of") {
-			t.Errorf("got\n%s\nand\n%s", Text(o), why)
+			t.Errorf("got\n%s\nand\n%s", Text(o, nil), why)
 		}
 		return true
 	})

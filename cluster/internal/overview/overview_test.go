@@ -170,7 +170,7 @@ func TestVerdicts(t *testing.T) {
 			if b, err := protojson.Marshal(o); err != nil || len(b) > 3000 {
 				t.Errorf("%d: got %d bytes, %v", i, len(b), err)
 			}
-			text := Text(o)
+			text := Text(o, nil)
 			if strings.ContainsFunc(text, func(r rune) bool { return r != '\n' && unicode.IsControl(r) }) {
 				t.Errorf("%d: a terminal gets %q", i, text)
 			}
@@ -303,14 +303,14 @@ func TestLatencyTile(t *testing.T) {
 		s.Tasks[task].Latency.Add(d, 10)
 		s.Tasks[task].Lately.Latency.Add(d, 10)
 	}
-	if text := Text(Of(s.status())); !strings.Contains(text, " p50 3ms, p99 1.12s from arrival to s1\n") {
+	if text := Text(Of(s.status()), nil); !strings.Contains(text, " p50 3ms, p99 1.12s from arrival to s1\n") {
 		t.Errorf("got\n%s", text)
 	}
 	for i := range s.Tasks {
 		s.Tasks[i].Lately.Latency = stats.Latencies{}
 	}
-	if o := Of(s.status()); o.Tiles.Latency == nil || strings.Contains(Text(o), "latency") {
-		t.Errorf("got %v on a quiet input, and\n%s", o.Tiles.Latency, Text(o))
+	if o := Of(s.status()); o.Tiles.Latency == nil || strings.Contains(Text(o, nil), "latency") {
+		t.Errorf("got %v on a quiet input, and\n%s", o.Tiles.Latency, Text(o, nil))
 	}
 }
 

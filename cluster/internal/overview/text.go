@@ -40,8 +40,9 @@ func (t table) row(cells ...string) {
 func (t table) end() { _ = t.Flush() } // a Builder returns no errors
 
 // Text returns an overview for a terminal: the sentence, the first cause with its remedy, the titles of other findings,
-// the main figures, and a row for each vertex.
-func Text(o *nodev1.Overview) string {
+// the main figures, and a row for each vertex. If the plan, which may be nil, shows that the job only serves tables,
+// these take the place of the written records.
+func Text(o *nodev1.Overview, p *nodev1.Plan) string {
 	var b strings.Builder
 	fmt.Fprintln(&b, Plain(o.Sentence))
 	var path []string
@@ -59,7 +60,7 @@ func Text(o *nodev1.Overview) string {
 		}
 	}
 	b.WriteString("\n")
-	writeTiles(&b, o)
+	writeTiles(&b, o, onlyServed(p))
 	if len(o.Vertices) > 0 {
 		b.WriteString("\n")
 		writeVertices(&b, o.Vertices, path)
@@ -67,21 +68,40 @@ func Text(o *nodev1.Overview) string {
 	return b.String()
 }
 
-func writeTiles(b *strings.Builder, o *nodev1.Overview) {
+// onlyServed returns the served tables of a plan without sinks.
+func onlyServed(p *nodev1.Plan) (tables []string) {
+	for _, s := range p.GetSteps() {
+		if s.Sink {
+			return nil
+		}
+		if s.Kind == "serve" {
+			tables = append(tables, s.Name)
+		}
+	}
+	return tables
+}
+
+func writeTiles(b *strings.Builder, o *nodev1.Overview, served []string) {
 	t, rows := o.Tiles, newTable(b)
 	defer rows.end()
-	records := fmt.Sprintf("%s read, %s written", report.Number(t.RecordsRead), report.Number(t.RecordsWritten))
-	if o.MeasuredSeconds > 0 {
-		rates := perSecond(t.ReadPerSecond) + " read, " + perSecond(t.WrittenPerSecond) + " written"
+	records, rates := report.Number(t.RecordsRead)+" read", perSecond(t.ReadPerSecond)+" read"
+	if served == nil {
+		records += ", " + report.Number(t.RecordsWritten) + " written"
+		rates += ", " + perSecond(t.WrittenPerSecond) + " written"
 		if t.CommittedPerSecond != nil {
 			rates += ", " + perSecond(*t.CommittedPerSecond) + " committed"
 		}
+	}
+	if o.MeasuredSeconds > 0 {
 		rows.row("a second", rates)
 	}
 	if o.PlanVersion != "" || t.Dropped > 0 { // the record of a job that is over does not count them
 		records += ", " + report.Number(t.Dropped) + " dropped"
 	}
 	rows.row("in all", records+", "+report.Count(o.Restarts, "restart"))
+	if served != nil {
+		rows.row("serves", strings.Join(served, ", "))
+	}
 	if lag := lagOf(t); lag != "" {
 		rows.row("lag", lag)
 	}
@@ -154,7 +174,7 @@ const none = "–"
 func lagOf(t *nodev1.Tiles) string {
 	var parts []string
 	if t.LagRecords != nil {
-		parts = append(parts, report.Number(math.Round(*t.LagRecords))+" records")
+		parts = append(parts, report.ShortCount(int64(math.Round(*t.LagRecords)), "record"))
 	}
 	if t.SourceLagSeconds != nil {
 		parts = append(parts, duration(*t.SourceLagSeconds)+" behind its source")

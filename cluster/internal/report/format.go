@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
 
 	"github.com/flyball-stream/flyball/actors/stats"
@@ -19,6 +20,16 @@ func Bytes(n int64) string { return stats.Bytes(n) }
 
 // Count formats n with its noun: 1 task, 2 tasks.
 func Count[N int | int64](n N, noun string) string { return english.Plural(int(n), noun, "") }
+
+// ShortCount is [Count] with the format of [Number]: 1 record, 1.2k records.
+func ShortCount(n int64, noun string) string {
+	return Number(n) + " " + english.PluralWord(int(min(n, 2)), noun, "")
+}
+
+// exactCount is [Count] with commas: 1 record, 1,250 records.
+func exactCount(n int64, noun string) string {
+	return humanize.Comma(n) + " " + english.PluralWord(int(min(n, 2)), noun, "")
+}
 
 // Moving describes the progress of a move by the key groups that are left. It returns "" if there are none.
 func Moving(groups int) string {

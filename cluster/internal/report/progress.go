@@ -43,7 +43,7 @@ func (p *Pace) Observe(s stats.Job, now time.Time) []string {
 	case s.Phase == stats.Waiting && b.Downloaded > 0:
 		phase = "downloaded " + Bytes(b.Downloaded)
 	case phase == "" && s.Fills == 0 && rowsSent(s) > 0:
-		phase = "filling, " + Number(rowsSent(s)) + " rows"
+		phase = "filling, " + ShortCount(rowsSent(s), "row")
 	case phase == "" && s.BadRows() != "":
 		phase = "bad rows hold results back"
 	case phase == "" && len(s.Holds) > 0:
@@ -53,7 +53,7 @@ func (p *Pace) Observe(s stats.Job, now time.Time) []string {
 		state = "state " + Number(total.Entries) + " in " + StateSize(total.StateBytes, total.DiskBytes)
 	}
 	return []string{
-		phase, Duration(now.Sub(p.began)), Number(total.Read) + " records", Number(int64(p.rate)) + "/s",
+		phase, Duration(now.Sub(p.began)), ShortCount(total.Read, "record"), Number(int64(p.rate)) + "/s",
 		Watermark(total.Watermark), strings.Join(leftOut(s), ", "), latestCheckpoint(s.Checkpoints, now), state,
 		"in flight " + Bytes(s.InFlight),
 	}
@@ -123,15 +123,15 @@ func Summary(s stats.Job, outcome string, took time.Duration) string {
 		rate = float64(total.Read) / took.Seconds()
 	}
 
-	line := fmt.Sprintf("flow %s %s: read %s records and wrote %s in %s (%s/s), %s",
-		s.Flow, outcome, humanize.Comma(total.Read), humanize.Comma(total.Written), Duration(took),
+	line := fmt.Sprintf("flow %s %s: read %s and wrote %s in %s (%s/s), %s",
+		s.Flow, outcome, exactCount(total.Read, "record"), humanize.Comma(total.Written), Duration(took),
 		Number(int64(rate)), Count(s.Checkpoints.Completed, "checkpoint"))
 	if s.Checkpoints.Failed > 0 {
 		line += fmt.Sprintf(" (%d failed)", s.Checkpoints.Failed)
 	}
 	line += ", " + Count(int64(s.Restarts()), "restart")
 	if total.Entries > 0 {
-		line += ", state of " + humanize.Comma(total.Entries) + " entries in " +
+		line += ", state of " + exactCount(total.Entries, "entry") + " in " +
 			StateSize(total.StateBytes, total.DiskBytes)
 	}
 	if len(s.Holds) > 0 {

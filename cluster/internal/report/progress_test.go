@@ -113,3 +113,14 @@ func TestCountersInSummary(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestOneRecord(t *testing.T) {
+	s := stats.Job{Tasks: []stats.Task{{Source: true, RecordsIn: 1, Entries: 1}}}
+	got := Summary(s, "ended", time.Second)
+	if !strings.Contains(got, "read 1 record and") || !strings.Contains(got, "state of 1 entry in") {
+		t.Errorf("the summary is %q", got)
+	}
+	if parts := NewPace(noon).Observe(s, noon.Add(time.Second)); !slices.Contains(parts, "1 record") {
+		t.Errorf("the progress is %q", parts)
+	}
+}

@@ -45,7 +45,7 @@ func GoalFor(f *dataflow.Flow, params any, parallelism int, state int64) (goal s
 	return fmt.Sprint(mib, "MiB"), nil
 }
 
-var stateText = regexp.MustCompile(`state of [0-9,]+ entries in ([0-9.]+ [KMG]?i?B)`)
+var stateText = regexp.MustCompile(`state of [0-9,]+ entr(?:y|ies) in ([0-9.]+ [KMG]?i?B)`)
 
 // PrintedState returns the memory of the state that the summary of a run names, in bytes, or 0 if there is none.
 func PrintedState(said string) int64 {

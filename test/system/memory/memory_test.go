@@ -255,7 +255,7 @@ func (void[T]) Close() error                                      { return nil }
 var (
 	boundText = regexp.MustCompile(`memory bound ([0-9.]+ [KMG]iB)`)
 	timesText = regexp.MustCompile(`up to ([0-9]+) × state`)
-	stateText = regexp.MustCompile(`state of [0-9,]+ entries in ([0-9.]+ [KMG]?i?B)`)
+	stateText = regexp.MustCompile(`state of [0-9,]+ entr(?:y|ies) in ([0-9.]+ [KMG]?i?B)`)
 )
 
 // TestResidentStaysInBounds runs flows and compares the highest resident memory of their processes with the bound
