@@ -46,9 +46,10 @@ spec:
           ports:
             - name: http
               containerPort: 8080
-          # It fails while the bucket is away. A restart would not help, so there is no liveness probe.
+          # Not /readyz: a bad row or an unavailable bucket fails that, and a Service would lose its only pod, which
+          # still serves tables and the console. A restart would not help either, so there is no liveness probe.
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: /readyz/node, port: http}
             periodSeconds: 5
             timeoutSeconds: 5
           resources:

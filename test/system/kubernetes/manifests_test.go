@@ -110,6 +110,9 @@ func TestPod(t *testing.T) {
 		}
 	}
 	c := spec.Template.Spec.Containers[0]
+	if path := c.ReadinessProbe.HTTPGet.Path; path != "/readyz/node" {
+		t.Errorf("the probe of %s makes the only pod unready for one bad row", path)
+	}
 	if memory, limit := memoryFlag(t, c), c.Resources.Limits.Memory().Value(); memory > limit {
 		t.Errorf("-memory is %d bytes, and the container's limit %d", memory, limit)
 	}
