@@ -20,7 +20,7 @@
 //
 // # Guarantees
 //
-// State is exactly-once: after a crash at any instant the next run resumes from the last complete checkpoint. With
+// State is exactly-once: after a crash at any instant the next run resumes from the last complete commit. With
 // a replayable source and a transactional sink the output is exact, too. Every batch between two tasks is covered
 // by credit, so the memory stays within the [Bound].
 //

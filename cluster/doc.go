@@ -23,7 +23,7 @@
 //
 // Without a command, the program runs its flow:
 //
-//	late -in 2008.csv.gz -state ./state -parallelism 2   run, or resume from the latest checkpoint
+//	late -in 2008.csv.gz -state ./state -parallelism 2   run, or resume from the last commit
 //	late plan -format dot                                show how the flow would run
 //	late forget -state ./state                           release replication slots and the like, and delete the state
 //	late checkpoints list -state ./state                 list checkpoints and savepoints

@@ -72,7 +72,7 @@ func (b *Bound) checkFarOver(all, own int64, refusal error) error {
 		remedy = "set a higher goal (-memory)"
 	}
 	return operator.Permanent(fmt.Errorf("the keyed state takes %s, and the memory goal leaves %s for it: stopped "+
-		"at once; %s, and run again from the last checkpoint", size(all), size(b.Tables), remedy))
+		"at once; %s, and run again from the last commit", size(all), size(b.Tables), remedy))
 }
 
 // checkMove returns an error if a host that has some bytes of state, in tables and on the disk, has no room for more.

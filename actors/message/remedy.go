@@ -30,7 +30,7 @@ func (e *TaskError) Remedy() string {
 	}
 	if e.Kind == User {
 		return remedy.Say("The step failed. Fix it and rerun; with -state the flow resumes from its last " +
-			"checkpoint. If bad records are the cause, dataflow.TryMap can send them to a stream.")
+			"commit. If bad records are the cause, dataflow.TryMap can send them to a stream.")
 	}
 	return remedies[e.Kind].record
 }
@@ -51,7 +51,7 @@ var remedies = map[Kind]struct{ system, record string }{
 		"The sink cannot be written. Check that it exists and has free space, then rerun. " +
 			"-restart-attempts and -restart-backoff set how long a flow keeps trying.",
 		"The sink does not accept the output. Remove the cause, in the flow or in the place that it writes to, " +
-			"and rerun; with -state the flow resumes from its last checkpoint.",
+			"and rerun; with -state the flow resumes from its last commit.",
 	},
 	State: {
 		"The state directory cannot be used. Check that it exists, is writable and has free " +

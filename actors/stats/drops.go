@@ -170,7 +170,7 @@ func restartsTitle(v view) string {
 func restartsText(v view) (evidence, remedy string) {
 	return fmt.Sprintf("The last restart was %s. %s", v.ago(v.Past.Restarted), v.failed()),
 		"remove the cause of the errors, which the command history lists; each restart repeats the work since the " +
-			"latest checkpoint"
+			"last commit"
 }
 
 // ago describes a time in the past.

@@ -86,7 +86,7 @@ func (h *Hang) where() string {
 func (h *Hang) computes() bool { return strings.HasPrefix(h.State, "runn") }
 
 func hungText(v view) (evidence, remedy string) {
-	const restart = "; then start the job again, which resumes from its latest checkpoint"
+	const restart = "; then start the job again, which resumes from its last commit"
 	h := v.task.Hang
 	call := "call"
 	if h.In == InReader {

@@ -61,7 +61,7 @@ half a second later or more, aborts it at once.
 
 Exit codes: 0 if the flow ended or stopped, 1 if it failed, 2 if the command line
 is wrong, and 130 if it was aborted or its final checkpoint took longer than
--stop-timeout. After 130 the next run resumes from the previous checkpoint.
+-stop-timeout. After 130 the next run resumes from the last commit.
 `
 
 const takenNote = " A flag whose name the flow has taken is\nreached as -flyball.NAME. "

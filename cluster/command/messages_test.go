@@ -97,7 +97,7 @@ func TestNodeStopsOnce(t *testing.T) {
 	a.now = steppingClock(sameRequest)
 	go func() { interrupts <- syscall.SIGTERM }()
 	err := a.awaitNode(closed, interrupts)
-	if !errors.Is(err, errAborted) || !strings.Contains(err.Error(), "go on from their latest checkpoints") {
+	if !errors.Is(err, errAborted) || !strings.Contains(err.Error(), "go on from their last commits") {
 		t.Errorf("got %v, want an error that says how the node's jobs continue", err)
 	}
 }

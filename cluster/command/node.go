@@ -257,7 +257,7 @@ func (a *app) awaitNode(closed <-chan error, interrupts <-chan os.Signal) error 
 			return err
 		case <-interrupts:
 			if a.now().Sub(began) >= sameRequest {
-				return fmt.Errorf("%w; the jobs of this node go on from their latest checkpoints, on other nodes or "+
+				return fmt.Errorf("%w; the jobs of this node go on from their last commits, on other nodes or "+
 					"when it is started again", errAborted)
 			}
 		}

@@ -67,7 +67,7 @@ func TestStopHasAnEnd(t *testing.T) {
 func TestUnfinishedStop(t *testing.T) {
 	tests := map[string]string{
 		"":                      "the next run starts from the beginning",
-		"-state " + t.TempDir(): "the next run resumes from the previous checkpoint",
+		"-state " + t.TempDir(): "the next run resumes from the last commit",
 	}
 	for args, want := range tests {
 		job := &fakeJob{run: func(context.Context) error { return actors.ErrUnfinished }}

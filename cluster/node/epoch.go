@@ -395,7 +395,7 @@ func (e *epoch) run() {
 	case how == nodev1.StopJobRequest_HOW_UNSPECIFIED && n.ctx.Err() != nil:
 		if err != nil && !errors.Is(err, actors.ErrCanceled) { // completeCheckpoint logs why it cancels
 			j.log().Warn("the job ends on this node without a final checkpoint: nothing is lost, and the job resumes "+
-				"from the checkpoint before", "err", err)
+				"from its last commit", "err", err)
 		}
 		return // the node closes, and the job goes on elsewhere or when the node is back
 	case how == nodev1.StopJobRequest_HOW_UNSPECIFIED && nodeFault != nil:

@@ -7,7 +7,7 @@
 // The first command reads a sample that is part of the program, and prints the hours with the
 // largest delays. The second only writes its results, and keeps its state in a directory. If you
 // stop or kill it and start it again, with another parallelism if you like, it resumes from its last
-// checkpoint.
+// commit.
 //
 // A [Flight] is a line of the input, [Delays] are the sums, and an [Hour] is a line of the output:
 //

@@ -59,9 +59,9 @@ var phrases = []struct{ inGo, inSQL string }{
 
 	// Failures. Only the command keep has other words for the first.
 	{", or count and drop them with SET on_error = 'drop'", ", or count and drop them with SET on_error = 'drop'"},
-	{"The step failed. Fix it and rerun; with -state the flow resumes from its last checkpoint. If bad records are " +
+	{"The step failed. Fix it and rerun; with -state the flow resumes from its last commit. If bad records are " +
 		"the cause, dataflow.TryMap can send them to a stream.",
-		"The query failed. Fix it and rerun; with -state the script resumes from its last checkpoint."},
+		"The query failed. Fix it and rerun; with -state the script resumes from its last commit."},
 	{"Part of the input is not a record. Fix the input or the flow and rerun.",
 		"Part of the input does not fit its table. Fix the input or the script and rerun."},
 	{"the rest includes caches of the flow's functions, and strings of which state keeps a substring: limit " +

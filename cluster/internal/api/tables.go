@@ -85,7 +85,7 @@ func (s services) serveRow(w http.ResponseWriter, req *http.Request) {
 
 	a, err := s.GetRow(req.Context(), q)
 	if err == nil && !a.Found && a.Checkpoint == 0 {
-		err = fmt.Errorf("table %q is not ready before the first checkpoint; ask again", q.Table)
+		err = fmt.Errorf("table %q is not ready before the first commit; ask again", q.Table)
 	}
 	if err != nil {
 		code := cmp.Or(rowStatuses[connect.CodeOf(err)], http.StatusServiceUnavailable)
@@ -98,7 +98,7 @@ func (s services) serveRow(w http.ResponseWriter, req *http.Request) {
 
 	w.Header().Set(CheckpointHeader, strconv.FormatUint(a.Checkpoint, 10))
 	if !a.Found {
-		writeError(w, http.StatusNotFound, fmt.Errorf("table %q has no row for the key %.100q in checkpoint %d",
+		writeError(w, http.StatusNotFound, fmt.Errorf("table %q has no row for the key %.100q in commit %d",
 			q.Table, q.Key, a.Checkpoint))
 		return
 	}

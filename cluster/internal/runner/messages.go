@@ -175,5 +175,5 @@ func NextStart(keepsState bool) string {
 	if !keepsState {
 		return "the next run starts from the beginning, as without -state no checkpoint is kept"
 	}
-	return "the next run resumes from the previous checkpoint"
+	return "the next run resumes from the last commit"
 }

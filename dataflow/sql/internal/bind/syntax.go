@@ -22,7 +22,7 @@ var hints = []struct{ pattern, hint string }{
 	{`MATCH_RECOGNIZE`, "MATCH_RECOGNIZE is not supported; use lag with OVER, or package pattern in Go"},
 	{`»' =`, "write the names of options without quotes, as in WITH (connector = 'kafka')"},
 	{`ENFORCED`, "write PRIMARY KEY without NOT ENFORCED"},
-	{`EMIT »?(CHANGES|FINAL|ON)`, "leave EMIT out: changes come at each checkpoint, and windows when they close"},
+	{`EMIT »?(CHANGES|FINAL|ON)`, "leave EMIT out: changes come at each commit, and windows when they close"},
 	{`CREATE »(STREAM|SOURCE|SINK)`, "write CREATE TABLE name (columns) WITH (connector = ...)"},
 	{`STATEMENT »?SET`, "leave STATEMENT SET out: all statements of a script are one job"},
 	{`(ROW|MAP|ARRAY|STRUCT) »?<`, "use jsonb for nested values, and a type such as text[] for arrays"},
