@@ -24,6 +24,8 @@ func commandLine(t *testing.T, words ...string) program {
 		return second(words[1:]...)
 	case "third":
 		return third(words[1:]...)
+	case "sixth":
+		return sixth(words[1:]...)
 	case "flyball-transfer":
 		return examined().transfer(t, words[1:]...)
 	}
@@ -34,6 +36,7 @@ func commandLine(t *testing.T, words ...string) program {
 // chosenFlow has the flow whose flags a program with several flows takes.
 var chosenFlow = map[string][]string{
 	"suite": {"FLYBALL_FLOW=numbers"}, "second": {"FLYBALL_FLOW=connectors"}, "third": {"FLYBALL_FLOW=connectors"},
+	"sixth": {"FLYBALL_FLOW=connectors"},
 }
 
 // withFlags returns a program and its command with flags.

@@ -30,7 +30,8 @@ var (
 func listCommands(t *testing.T) (all []command) {
 	t.Helper()
 	todo := []string{
-		"suite", "second plan", "second kafka", "third plan", "flyball-transfer up", "flyball-transfer down",
+		"suite", "second plan", "second kafka", "third plan", "sixth plan",
+		"flyball-transfer up", "flyball-transfer down",
 	}
 	_, common := readHelp(t, "suite")
 	_, own := readHelp(t, "flyball-transfer")
@@ -141,7 +142,7 @@ func listVariables(t *testing.T, commands []command) (rows []string) {
 			words = append(words, "-data", "/dev/null/no")
 		case words[0] == "suite":
 			reader, words = words[:1], []string{"suite", "plan", "-flow", "numbers"}
-		case c.words == "second plan", c.words == "third plan":
+		case c.words == "second plan", c.words == "third plan", c.words == "sixth plan":
 			words = append(words, "-flow", "connectors")
 		default:
 			words = append(words, unheard)

@@ -127,7 +127,10 @@ func askTable(t *testing.T, m metrics) {
 	p := third("-flow", "trades", "-n", "1000000000", "-rate", "100", "-out", filepath.Join(dir, "out", "x"),
 		"-state", filepath.Join(dir, "state"), "-interval", "300ms", "-http", address,
 		"-memory", "4GiB", "-disk", "1GiB", "-copies-url", "file://"+t.TempDir()).start(t)
-	for _, path := range []string{"/readyz", "/tables/price/1", "/jobs/trades/tables/price/1"} {
+	for _, path := range []string{
+		"/readyz", "/tables/price/1", "/jobs/trades/tables/price/1",
+		"/tables/price?key=1", "/jobs/trades/tables/price?key=1",
+	} {
 		p.await(t, path, func() bool { return succeeds(address, path) })
 	}
 	p.await(t, "a verdict", func() bool { return strings.Contains(scrape(address), "flyball_job_verdict") })
