@@ -44,8 +44,8 @@ func runnerOf(j *Job) *runner.Runner { return j.runner.(*runner.Runner) }
 // left running.
 //
 // Start changes nothing that belongs to the process: it handles no signals, sets no defaults of other packages, prints
-// nothing, reads no variables of Flyball, and leaves the garbage collector alone. Any number of jobs may run at the
-// same time, each with its own state directory.
+// nothing, reads no variables of Flyball, and leaves the garbage collector alone unless [Config.ControlGC] is set.
+// Any number of jobs may run at the same time, each with its own state directory.
 func Start(ctx context.Context, flow *dataflow.Flow, params any, c Config) (*Job, error) {
 	if flow == nil {
 		return nil, errors.New("start a flow: it is nil; define it before calling Start")

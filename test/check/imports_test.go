@@ -37,7 +37,7 @@ var layers = []row{
 	{"actors/internal/task", "actors/internal/channel actors/internal/probe actors/env actors/memory actors/message " +
 		"actors/internal/registry actors/meter actors/restore actors/snapshot actors/spill actors/stats " +
 		"dataflow/... governor/...",
-		"a task does not know who leads it, nor whether the other end of a channel is near"},
+		"a task does not know who leads it, and reaches other tasks only by channels and messages"},
 	{"actors/...", "actors/... dataflow/... governor/... proto/...",
 		"running in one process does not depend on there being others"},
 	{"cluster/...", "cluster/... actors/... dataflow/... governor/... proto/...",
