@@ -48,6 +48,8 @@ type Store interface {
 }
 
 // A Shared is a [Store] whose URL names a place for many jobs, such as a database.
+//
+// It is for the engine and the built-in connectors, and may change in any release.
 type Shared interface {
 	// ForJob returns the part of the store for a job, and the prefix that sets it apart. That is the name of the job,
 	// unless the URL has a prefix.
@@ -58,6 +60,8 @@ type Shared interface {
 // is an object, which two replicas may both write before one of them gives way.
 //
 // The value need not survive a crash of the store.
+//
+// It is for the engine and the built-in connectors, and may change in any release.
 type Leaser interface {
 	// ReadLease returns the value of the register, which is empty at first.
 	ReadLease(ctx context.Context) (string, error)
@@ -66,12 +70,16 @@ type Leaser interface {
 }
 
 // A Reloader is a [Store] with credentials in its URL, which may be rotated while a flow runs.
+//
+// It is for the engine and the built-in connectors, and may change in any release.
 type Reloader interface {
 	// ReloadWith gives the store a function that reads the URL again. It is called before any other method.
 	ReloadWith(latest func() (*url.URL, error))
 }
 
 // An Auditor is a [Store] that can tell whether others have access to it.
+//
+// It is for the engine and the built-in connectors, and may change in any release.
 type Auditor interface {
 	// Audit returns a warning with its remedy, or "". It is called when a run begins to write.
 	Audit(ctx context.Context) (warning string, err error)

@@ -37,6 +37,8 @@ func SyncFile(f *os.File) error {
 
 // IsUnsupported reports whether the error of a call with valid arguments, such as the sync of a directory, says that
 // the file system lacks the operation.
+//
+// It is for the engine and the built-in connectors, and may change in any release.
 func IsUnsupported(err error) bool {
 	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.EBADF)
 }

@@ -17,6 +17,8 @@ var temporary struct {
 
 // MarkTemporary declares that nothing in a directory is needed after a power cut. Until unmark is called, this package
 // syncs nothing there. The engine and package dataflowtest mark their temporary directories.
+//
+// It is for the engine and the built-in connectors, and may change in any release.
 func MarkTemporary(dir string) (unmark func()) {
 	dir = filepath.Clean(dir)
 	temporary.Lock()
@@ -31,6 +33,8 @@ func MarkTemporary(dir string) (unmark func()) {
 }
 
 // IsTemporary reports whether a path is a directory of [MarkTemporary] or lies below one. It compares only the text.
+//
+// It is for the engine and the built-in connectors, and may change in any release.
 func IsTemporary(path string) bool {
 	path = filepath.Clean(path)
 	temporary.RLock()

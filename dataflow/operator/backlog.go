@@ -5,6 +5,8 @@ import "context"
 // A Backlogger is a [GroupCommitter] whose work outlasts CommitAll: it sends output in the background, or has spilled
 // output to delete. Package outbox implements it, and most sinks should use that. The engine calls it on the leader's
 // host.
+//
+// It is for the engine and the built-in connectors, and may change in any release.
 type Backlogger interface {
 	// CaptureBacklog is called before each barrier, and once more when the last one is committed. It does not overlap
 	// CommitAll, and must not wait. Of the barrier, only Last and Savepoint are set.
@@ -15,6 +17,8 @@ type Backlogger interface {
 }
 
 // A Backlog is the part of a [Backlogger] in a checkpoint.
+//
+// It is for the engine and the built-in connectors, and may change in any release.
 type Backlog struct {
 	// IsEnabled says that the sink makes use of [Output.MayQueue]. That needs a flow in one process.
 	IsEnabled bool
@@ -33,6 +37,8 @@ type Backlog struct {
 //
 // All steps share it, so that a renamed step finds its data. A name consists of letters, digits and hyphens. It must
 // never be used twice, because a process that has been replaced may still put and delete.
+//
+// It is for the engine and the built-in connectors, and may change in any release.
 type Spill interface {
 	// Put stores data durably. It does not keep the slice.
 	Put(ctx context.Context, name string, data []byte) error

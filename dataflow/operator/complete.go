@@ -26,12 +26,16 @@ type BadRows struct {
 
 // An Auditor is an operator whose input may have rows that fail, and that a later record takes back. Its step must
 // have keyed inputs.
+//
+// It is for the engine and the built-in connectors, and may change in any release.
 type Auditor interface {
 	// Audit returns the rows that fail now. It is called before Barrier and Finish, if the input is complete.
 	Audit() BadRows
 }
 
 // A Deferrer is an operator that can store its input during a load, and process it later in a cheaper order.
+//
+// It is for the engine and the built-in connectors, and may change in any release.
 type Deferrer interface {
 	// Defer says whether it may do so from now on, because all results that depend on it are held back.
 	Defer(may bool)

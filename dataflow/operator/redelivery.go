@@ -23,6 +23,8 @@ type Redelivery struct {
 
 // IsLossless reports whether a source gives a later reader all input that no commit contains, because it is replayable
 // or a [Redeliverer].
+//
+// It is for the engine and the built-in connectors, and may change in any release.
 func IsLossless(s Source) bool {
 	_, redelivers := As[Redeliverer](s)
 	return redelivers || s.Replayable()
