@@ -45,9 +45,9 @@ func TestDamageDoesNotSpread(t *testing.T) {
 	t.Parallel()
 	damages := map[string]func(t *testing.T, path string){
 		"removed": func(t *testing.T, path string) { rot.Remove(t, path) },
-		"changed": func(t *testing.T, path string) { rot.Flip(t, path, 20) },
+		"changed": func(t *testing.T, path string) { rot.Flip(t, path, earlyOffset(t, path)) },
 		"truncated": func(t *testing.T, path string) {
-			if err := os.Truncate(path, 20); err != nil {
+			if err := os.Truncate(path, earlyOffset(t, path)); err != nil {
 				t.Fatal(err)
 			}
 		},
@@ -67,6 +67,15 @@ func TestDamageDoesNotSpread(t *testing.T) {
 			})
 		}
 	}
+}
+
+// earlyOffset returns an offset near the start of a file. Badger's manifest may have only 16 bytes.
+func earlyOffset(t *testing.T, path string) int64 {
+	info, err := os.Stat(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return min(20, info.Size()-1)
 }
 
 func testDamage(t *testing.T, damage func(dir string)) {
