@@ -133,6 +133,7 @@ const (
 	AwaitsStart       // a single process cannot start yet: Private
 	StandsBy          // the process waits for the lease: Private
 	CannotTakeOver    // the same, and it has the trouble Private
+	LimitedIntake     // the governor of a task narrows its windows for a goal, and the source Other waits for them
 
 	endOfKinds
 )

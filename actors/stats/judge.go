@@ -118,6 +118,7 @@ var rules = []func(*judge){
 	(*judge).findRisk,
 	(*judge).findAging,
 	(*judge).findMissedGoals,
+	(*judge).findLimitedIntake,
 	(*judge).findDrift,
 	(*judge).findNothing,
 }

@@ -41,7 +41,8 @@ var predicates = map[Verdict]string{
 // harmless lists the verdicts that no finding causes.
 var harmless = []Verdict{VerdictKeepsUp, VerdictStarting, VerdictStopped, VerdictEnded, VerdictStandingBy}
 
-// Sentence puts a judgment of the job into a sentence, such as: Job shop is behind: the sink "orders" is slow.
+// Sentence puts a judgment of the job into a sentence, such as: Job shop is behind: the sink "orders" is slow. If the
+// governor limits intake for a goal, a second sentence says so.
 func (s Job) Sentence(name string, j Judgment) string {
 	text := "Job " + name + " " + predicates[j.Verdict]
 	if len(j.Findings) == 0 || j.Verdict == VerdictStopping {
@@ -53,6 +54,9 @@ func (s Job) Sentence(name string, j Judgment) string {
 		text += ", but " + s.Words(f).Title
 	default:
 		text += ": " + s.Words(f).Title
+	}
+	if i := slices.IndexFunc(j.Findings, func(f Finding) bool { return f.Kind == LimitedIntake }); i >= 0 {
+		return text + ". " + intakeSentence(s.view(j.Findings[i]))
 	}
 	return text + "."
 }
@@ -326,10 +330,11 @@ var wordings = [endOfKinds]wording{
 	SourceWaits: {CauseOutside, titled("%q waits for more input"), func(v view) (string, string) {
 		return fmt.Sprintf("%q %v", v.Step, v.Wait), ""
 	}},
-	LongFiring:   {CauseGoal, goalTitle, longFiringText},
-	GoalConflict: {CauseGoal, goalTitle, goalConflictText},
-	HighLatency:  {CauseGoal, titled("%q misses the latency goal"), highLatencyText},
-	LateCommits:  {CauseGoal, plain("its commits miss the latency goal"), lateCommitsText},
+	LongFiring:    {CauseGoal, goalTitle, longFiringText},
+	LimitedIntake: {CauseGoal, plain("the governor's limit"), intakeText},
+	GoalConflict:  {CauseGoal, goalTitle, goalConflictText},
+	HighLatency:   {CauseGoal, titled("%q misses the latency goal"), highLatencyText},
+	LateCommits:   {CauseGoal, plain("its commits miss the latency goal"), lateCommitsText},
 	Lag: {CauseInput, titled("the source %q gets its input slowly"), func(v view) (string, string) {
 		return fmt.Sprintf("%q has %s records to read, and reads %.0f a second; the flow could take more", v.Step,
 			humanize.Comma(v.Count), v.Rate), "a faster or nearer service, or " + v.moreSubtasks()
