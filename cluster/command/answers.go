@@ -24,6 +24,7 @@ var textFields = []protoreflect.FullName{
 var fullMessages = []protoreflect.FullName{
 	"node.v1.Figures", "node.v1.Checkpoint", "node.v1.RescaleJobResponse", "node.v1.DrainNodeResponse",
 	"node.v1.Overview", "node.v1.Tiles", "node.v1.Finding", "node.v1.VertexFigures", "node.v1.EdgeFigures",
+	"node.v1.Replication", "node.v1.StateCopy",
 }
 
 // fieldsIn converts an answer of a node to a value for JSON, with the field names of protobuf's JSON encoding.

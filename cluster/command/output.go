@@ -37,7 +37,7 @@ var outputs = template.Must(template.New("outputs").Funcs(template.FuncMap{
 	"ago":          func(now, t time.Time) string { return report.Duration(now.Sub(t)) },
 	"ubytes":       func(n uint64) string { return report.Bytes(int64(min(n, math.MaxInt64))) },
 	"moving":       func(groups uint32) string { return report.Moving(int(groups)) },
-	"changesFirst": changesFirst, "split": script.Split, "listing": listing,
+	"changesFirst": changesFirst, "split": script.Split, "listing": listing, "replication": replicationText,
 	"cell": firstLine, "lines": func(text string) []string { return strings.FieldsFunc(text, isNewline) },
 }).Parse(outputSource))
 

@@ -17,7 +17,7 @@ import (
 
 // serve begins to answer clients and other nodes.
 func (n *Node) serve() {
-	b := backend{n, health{n}, tables{n}}
+	b := backend{n, health{n}, tables{n}, replication{n}}
 	hosts := slices.Concat([]string{n.Link.Name, n.Link.Address, n.Cluster.Address}, n.Cluster.Join, n.Hosts)
 	guard := access.Guard{
 		Token: n.Token, TLS: n.Link.TLS != nil, Hosts: hosts,
@@ -54,6 +54,7 @@ type backend struct {
 	*Node
 	health
 	tables
+	replication
 }
 
 // Status returns the status of a running job, from its leader.

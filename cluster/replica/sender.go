@@ -54,8 +54,9 @@ type Sender struct {
 	running sync.WaitGroup
 	queued  chan struct{} // has an element if the queue may have items
 
-	mu    sync.Mutex
-	queue []item
+	mu      sync.Mutex
+	queue   []item
+	sending int64 // length of the item that has left the queue last, until it is sent
 
 	// These fields are used only by the goroutine that sends.
 	conn    net.Conn
@@ -114,6 +115,18 @@ func (s *Sender) Wait(ctx context.Context) error {
 	}
 }
 
+// Unsent returns the most bytes that are left to send. A file counts in full until all of it is sent, even if the
+// receiver turns out to have it.
+func (s *Sender) Unsent() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	sum := s.sending
+	for _, i := range s.queue {
+		sum += i.Length
+	}
+	return sum
+}
+
 func (s *Sender) enqueue(i item) {
 	s.mu.Lock()
 	s.queue = append(s.queue, i)
@@ -129,9 +142,11 @@ func (s *Sender) dequeue() (i item, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.queue) == 0 {
+		s.sending = 0
 		return item{}, false
 	}
 	i = s.queue[0]
+	s.sending = i.Length
 	s.queue[0] = item{} // releases the body for garbage collection
 	s.queue = s.queue[1:]
 	return i, true

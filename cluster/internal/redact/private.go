@@ -46,6 +46,7 @@ var private = map[protoreflect.FullName]func(string) string{
 	"node.v1.Node.drain_progress":                 marked,
 	"node.v1.Node.reason":                         marked,
 	"node.v1.ReadHistoryResponse.warnings":        marked,
+	"node.v1.StateCopy.reason":                    marked,
 	"node.v1.Status.unavailable":                  marked,
 	"node.v1.TaskStats.Split.name":                nil,
 	"node.v1.TunerStatus.Rejection.why":           marked,

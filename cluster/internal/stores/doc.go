@@ -9,10 +9,12 @@
 //   - keeps the replicas that other nodes send, until no checkpoint needs them (replicas.go),
 //   - lists the directories on all nodes (statedirs.go), and copies manifests between them (manifests.go),
 //   - repairs damaged directories from their replicas (damage.go, source.go),
-//   - says whether a checkpoint can be restored, and what to do if not (restorable.go).
+//   - says whether a checkpoint can be restored, and what to do if not (restorable.go),
+//   - reports where the replicas are, and how far behind (survey.go, replication.go).
 //
 // Managers ask each other by the protobuf service stores.v1.StoreService (service.go, client.go). Nodes of earlier
-// releases have plain HTTP paths instead (legacy.go). The deciders in placement.go and restorable.go are pure.
+// releases have plain HTTP paths instead (legacy.go). The deciders in placement.go, restorable.go and replication.go
+// are pure.
 //
 // # Guarantees
 //

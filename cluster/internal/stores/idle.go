@@ -64,7 +64,7 @@ func (m *Manager) rest(s *sentState, i int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	slot := &s.slots[i]
-	slot.err, slot.keeper = nil, slot.node
+	slot.err, slot.keeper, slot.sender = nil, slot.node, nil
 	slot.retarget = func() {
 		if s.stopScrub != nil {
 			s.stopScrub()

@@ -55,8 +55,12 @@ type slot struct {
 	err      error              // why the replica is not complete, nil if it is
 	retarget context.CancelFunc // replaces a complete replica by one on a better node; nil while there is none
 	keeper   string             // of the latest complete replica, which stays while its successor is sent
+	sender   *replica.Sender    // of the latest attempt; nil before the first, and while the slot rests
 	pace     place.ReplicaPace
 }
+
+// errBegun is the error of a slot until its first attempt has ended.
+var errBegun = errors.New("it has only begun")
 
 // A target is the process that has a replica or is getting it. It is zero for none, and for the shared directory.
 type target struct {
@@ -149,7 +153,7 @@ func (m *Manager) startSending(s *sentState) {
 		m.idle.sent[s.store] = s
 	}
 	for i := range s.slots {
-		s.slots[i].err = errors.New("it has only begun")
+		s.slots[i].err = errBegun
 		m.startSlot(s, i)
 	}
 }
@@ -218,6 +222,7 @@ func (m *Manager) sendReplica(ctx context.Context, s *sentState, i int) {
 		}
 		endTurn := m.awaitTurn(ctx, s)
 		sender, closeSender := s.newSender(ctx, open, patience.Timeout(m.config.Timeouts.Patience), setError)
+		m.setSender(&s.slots[i], sender.Sender)
 		err := s.addReplica(ctx, sender)
 		endTurn()
 		if err == nil && s.idle {
@@ -251,6 +256,12 @@ func (m *Manager) sendReplica(ctx context.Context, s *sentState, i int) {
 		}
 		closeSender()
 	}
+}
+
+func (m *Manager) setSender(slot *slot, sender *replica.Sender) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	slot.sender = sender
 }
 
 // A replicaSender sends one replica of a state directory.

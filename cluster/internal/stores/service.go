@@ -56,9 +56,13 @@ func (s service) ListStateDirs(
 	if q.Compare {
 		s.m.requestComparison()
 	}
-	a := &storesv1.ListStateDirsResponse{}
+	a := &storesv1.ListStateDirsResponse{Surveyed: q.Surveyor != ""}
 	for _, name := range q.Jobs {
 		err := s.withJob(name, func(j *controlv1.Job) error {
+			if a.Surveyed {
+				a.Dirs = append(a.Dirs, s.m.surveyDirs(j, q.Surveyor == s.m.config.Name)...)
+				return nil
+			}
 			dirs, err := s.m.LocalStateDirs(j)
 			for _, d := range dirs {
 				a.Dirs = append(a.Dirs, encodeStateDir(name, d))

@@ -924,8 +924,10 @@ func (x *ListJobsResponse) GetJobs() []*Job {
 }
 
 type GetJobRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Also return GetJobResponse.replication. That asks all nodes, and takes seconds if one does not answer.
+	Replication   bool `protobuf:"varint,2,opt,name=replication,proto3" json:"replication,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -967,9 +969,18 @@ func (x *GetJobRequest) GetName() string {
 	return ""
 }
 
+func (x *GetJobRequest) GetReplication() bool {
+	if x != nil {
+		return x.Replication
+	}
+	return false
+}
+
 type GetJobResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           *Job                   `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Job   *Job                   `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	// Unset unless it was requested, and in the answer of an earlier release.
+	Replication   *Replication `protobuf:"bytes,2,opt,name=replication,proto3" json:"replication,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1007,6 +1018,13 @@ func (*GetJobResponse) Descriptor() ([]byte, []int) {
 func (x *GetJobResponse) GetJob() *Job {
 	if x != nil {
 		return x.Job
+	}
+	return nil
+}
+
+func (x *GetJobResponse) GetReplication() *Replication {
+	if x != nil {
+		return x.Replication
 	}
 	return nil
 }
@@ -2269,7 +2287,7 @@ var File_node_v1_node_proto protoreflect.FileDescriptor
 
 const file_node_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x12node/v1/node.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x13node/v1/stats.proto\"\xbd\a\n" +
+	"\x12node/v1/node.proto\x12\anode.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19node/v1/replication.proto\x1a\x13node/v1/stats.proto\"\xbd\a\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04flow\x18\x02 \x01(\tR\x04flow\x12\x1c\n" +
@@ -2349,11 +2367,13 @@ const file_node_v1_node_proto_rawDesc = "" +
 	"\fnothing_left\x18\x03 \x01(\bR\vnothingLeft\"\x17\n" +
 	"\x0fListJobsRequestJ\x04\b\x01\x10\x02\":\n" +
 	"\x10ListJobsResponse\x12 \n" +
-	"\x04jobs\x18\x01 \x03(\v2\f.node.v1.JobR\x04jobsJ\x04\b\x02\x10\x03\"#\n" +
+	"\x04jobs\x18\x01 \x03(\v2\f.node.v1.JobR\x04jobsJ\x04\b\x02\x10\x03\"E\n" +
 	"\rGetJobRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"0\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
+	"\vreplication\x18\x02 \x01(\bR\vreplication\"h\n" +
 	"\x0eGetJobResponse\x12\x1e\n" +
-	"\x03job\x18\x01 \x01(\v2\f.node.v1.JobR\x03job\"\xac\x01\n" +
+	"\x03job\x18\x01 \x01(\v2\f.node.v1.JobR\x03job\x126\n" +
+	"\vreplication\x18\x02 \x01(\v2\x14.node.v1.ReplicationR\vreplication\"\xac\x01\n" +
 	"\x0eStopJobRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12-\n" +
 	"\x03how\x18\x02 \x01(\x0e2\x1b.node.v1.StopJobRequest.HowR\x03how\"W\n" +
@@ -2529,6 +2549,7 @@ var file_node_v1_node_proto_goTypes = []any{
 	nil,                              // 36: node.v1.OpenJobRequest.ConnectorsEntry
 	(*timestamppb.Timestamp)(nil),    // 37: google.protobuf.Timestamp
 	(*Failure)(nil),                  // 38: node.v1.Failure
+	(*Replication)(nil),              // 39: node.v1.Replication
 }
 var file_node_v1_node_proto_depIdxs = []int32{
 	0,  // 0: node.v1.Job.state:type_name -> node.v1.Job.State
@@ -2546,49 +2567,50 @@ var file_node_v1_node_proto_depIdxs = []int32{
 	2,  // 12: node.v1.SubmitJobResponse.job:type_name -> node.v1.Job
 	2,  // 13: node.v1.ListJobsResponse.jobs:type_name -> node.v1.Job
 	2,  // 14: node.v1.GetJobResponse.job:type_name -> node.v1.Job
-	1,  // 15: node.v1.StopJobRequest.how:type_name -> node.v1.StopJobRequest.How
-	2,  // 16: node.v1.StopJobResponse.job:type_name -> node.v1.Job
-	34, // 17: node.v1.ReadLogsRequest.read:type_name -> node.v1.ReadLogsRequest.ReadEntry
-	20, // 18: node.v1.ReadLogsResponse.entries:type_name -> node.v1.LogEntry
-	35, // 19: node.v1.ReadLogsResponse.read:type_name -> node.v1.ReadLogsResponse.ReadEntry
-	37, // 20: node.v1.LogEntry.time:type_name -> google.protobuf.Timestamp
-	4,  // 21: node.v1.ListCheckpointsResponse.checkpoints:type_name -> node.v1.Checkpoint
-	27, // 22: node.v1.ListNodesResponse.nodes:type_name -> node.v1.Node
-	37, // 23: node.v1.Node.started:type_name -> google.protobuf.Timestamp
-	37, // 24: node.v1.Node.certificate_end:type_name -> google.protobuf.Timestamp
-	2,  // 25: node.v1.OpenJobRequest.job:type_name -> node.v1.Job
-	36, // 26: node.v1.OpenJobRequest.connectors:type_name -> node.v1.OpenJobRequest.ConnectorsEntry
-	6,  // 27: node.v1.NodeService.SubmitJob:input_type -> node.v1.SubmitJobRequest
-	8,  // 28: node.v1.NodeService.ListJobs:input_type -> node.v1.ListJobsRequest
-	10, // 29: node.v1.NodeService.GetJob:input_type -> node.v1.GetJobRequest
-	12, // 30: node.v1.NodeService.StopJob:input_type -> node.v1.StopJobRequest
-	14, // 31: node.v1.NodeService.TakeSavepoint:input_type -> node.v1.TakeSavepointRequest
-	16, // 32: node.v1.NodeService.ExplainJob:input_type -> node.v1.ExplainJobRequest
-	18, // 33: node.v1.NodeService.ReadLogs:input_type -> node.v1.ReadLogsRequest
-	25, // 34: node.v1.NodeService.ListNodes:input_type -> node.v1.ListNodesRequest
-	30, // 35: node.v1.NodeService.OpenJob:input_type -> node.v1.OpenJobRequest
-	32, // 36: node.v1.NodeService.CloseJob:input_type -> node.v1.CloseJobRequest
-	21, // 37: node.v1.AdminService.ListCheckpoints:input_type -> node.v1.ListCheckpointsRequest
-	23, // 38: node.v1.AdminService.DeleteCheckpoint:input_type -> node.v1.DeleteCheckpointRequest
-	28, // 39: node.v1.AdminService.RemoveNode:input_type -> node.v1.RemoveNodeRequest
-	7,  // 40: node.v1.NodeService.SubmitJob:output_type -> node.v1.SubmitJobResponse
-	9,  // 41: node.v1.NodeService.ListJobs:output_type -> node.v1.ListJobsResponse
-	11, // 42: node.v1.NodeService.GetJob:output_type -> node.v1.GetJobResponse
-	13, // 43: node.v1.NodeService.StopJob:output_type -> node.v1.StopJobResponse
-	15, // 44: node.v1.NodeService.TakeSavepoint:output_type -> node.v1.TakeSavepointResponse
-	17, // 45: node.v1.NodeService.ExplainJob:output_type -> node.v1.ExplainJobResponse
-	19, // 46: node.v1.NodeService.ReadLogs:output_type -> node.v1.ReadLogsResponse
-	26, // 47: node.v1.NodeService.ListNodes:output_type -> node.v1.ListNodesResponse
-	31, // 48: node.v1.NodeService.OpenJob:output_type -> node.v1.OpenJobResponse
-	33, // 49: node.v1.NodeService.CloseJob:output_type -> node.v1.CloseJobResponse
-	22, // 50: node.v1.AdminService.ListCheckpoints:output_type -> node.v1.ListCheckpointsResponse
-	24, // 51: node.v1.AdminService.DeleteCheckpoint:output_type -> node.v1.DeleteCheckpointResponse
-	29, // 52: node.v1.AdminService.RemoveNode:output_type -> node.v1.RemoveNodeResponse
-	40, // [40:53] is the sub-list for method output_type
-	27, // [27:40] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	39, // 15: node.v1.GetJobResponse.replication:type_name -> node.v1.Replication
+	1,  // 16: node.v1.StopJobRequest.how:type_name -> node.v1.StopJobRequest.How
+	2,  // 17: node.v1.StopJobResponse.job:type_name -> node.v1.Job
+	34, // 18: node.v1.ReadLogsRequest.read:type_name -> node.v1.ReadLogsRequest.ReadEntry
+	20, // 19: node.v1.ReadLogsResponse.entries:type_name -> node.v1.LogEntry
+	35, // 20: node.v1.ReadLogsResponse.read:type_name -> node.v1.ReadLogsResponse.ReadEntry
+	37, // 21: node.v1.LogEntry.time:type_name -> google.protobuf.Timestamp
+	4,  // 22: node.v1.ListCheckpointsResponse.checkpoints:type_name -> node.v1.Checkpoint
+	27, // 23: node.v1.ListNodesResponse.nodes:type_name -> node.v1.Node
+	37, // 24: node.v1.Node.started:type_name -> google.protobuf.Timestamp
+	37, // 25: node.v1.Node.certificate_end:type_name -> google.protobuf.Timestamp
+	2,  // 26: node.v1.OpenJobRequest.job:type_name -> node.v1.Job
+	36, // 27: node.v1.OpenJobRequest.connectors:type_name -> node.v1.OpenJobRequest.ConnectorsEntry
+	6,  // 28: node.v1.NodeService.SubmitJob:input_type -> node.v1.SubmitJobRequest
+	8,  // 29: node.v1.NodeService.ListJobs:input_type -> node.v1.ListJobsRequest
+	10, // 30: node.v1.NodeService.GetJob:input_type -> node.v1.GetJobRequest
+	12, // 31: node.v1.NodeService.StopJob:input_type -> node.v1.StopJobRequest
+	14, // 32: node.v1.NodeService.TakeSavepoint:input_type -> node.v1.TakeSavepointRequest
+	16, // 33: node.v1.NodeService.ExplainJob:input_type -> node.v1.ExplainJobRequest
+	18, // 34: node.v1.NodeService.ReadLogs:input_type -> node.v1.ReadLogsRequest
+	25, // 35: node.v1.NodeService.ListNodes:input_type -> node.v1.ListNodesRequest
+	30, // 36: node.v1.NodeService.OpenJob:input_type -> node.v1.OpenJobRequest
+	32, // 37: node.v1.NodeService.CloseJob:input_type -> node.v1.CloseJobRequest
+	21, // 38: node.v1.AdminService.ListCheckpoints:input_type -> node.v1.ListCheckpointsRequest
+	23, // 39: node.v1.AdminService.DeleteCheckpoint:input_type -> node.v1.DeleteCheckpointRequest
+	28, // 40: node.v1.AdminService.RemoveNode:input_type -> node.v1.RemoveNodeRequest
+	7,  // 41: node.v1.NodeService.SubmitJob:output_type -> node.v1.SubmitJobResponse
+	9,  // 42: node.v1.NodeService.ListJobs:output_type -> node.v1.ListJobsResponse
+	11, // 43: node.v1.NodeService.GetJob:output_type -> node.v1.GetJobResponse
+	13, // 44: node.v1.NodeService.StopJob:output_type -> node.v1.StopJobResponse
+	15, // 45: node.v1.NodeService.TakeSavepoint:output_type -> node.v1.TakeSavepointResponse
+	17, // 46: node.v1.NodeService.ExplainJob:output_type -> node.v1.ExplainJobResponse
+	19, // 47: node.v1.NodeService.ReadLogs:output_type -> node.v1.ReadLogsResponse
+	26, // 48: node.v1.NodeService.ListNodes:output_type -> node.v1.ListNodesResponse
+	31, // 49: node.v1.NodeService.OpenJob:output_type -> node.v1.OpenJobResponse
+	33, // 50: node.v1.NodeService.CloseJob:output_type -> node.v1.CloseJobResponse
+	22, // 51: node.v1.AdminService.ListCheckpoints:output_type -> node.v1.ListCheckpointsResponse
+	24, // 52: node.v1.AdminService.DeleteCheckpoint:output_type -> node.v1.DeleteCheckpointResponse
+	29, // 53: node.v1.AdminService.RemoveNode:output_type -> node.v1.RemoveNodeResponse
+	41, // [41:54] is the sub-list for method output_type
+	28, // [28:41] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_node_proto_init() }
@@ -2596,6 +2618,7 @@ func file_node_v1_node_proto_init() {
 	if File_node_v1_node_proto != nil {
 		return
 	}
+	file_node_v1_replication_proto_init()
 	file_node_v1_stats_proto_init()
 	file_node_v1_node_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}

@@ -28,7 +28,10 @@ type ListStateDirsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Jobs  []string               `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	// The caller has lost a directory of a job that does not run, so the node looks for replicas that it must send.
-	Compare       bool `protobuf:"varint,2,opt,name=compare,proto3" json:"compare,omitempty"`
+	Compare bool `protobuf:"varint,2,opt,name=compare,proto3" json:"compare,omitempty"`
+	// The name of a calling node that reports on replication. The answer then has the fields that are marked "survey".
+	// Only that node lists the shared directory.
+	Surveyor      string `protobuf:"bytes,3,opt,name=surveyor,proto3" json:"surveyor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -77,9 +80,18 @@ func (x *ListStateDirsRequest) GetCompare() bool {
 	return false
 }
 
+func (x *ListStateDirsRequest) GetSurveyor() string {
+	if x != nil {
+		return x.Surveyor
+	}
+	return ""
+}
+
 type ListStateDirsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Dirs          []*StateDir            `protobuf:"bytes,1,rep,name=dirs,proto3" json:"dirs,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Dirs  []*StateDir            `protobuf:"bytes,1,rep,name=dirs,proto3" json:"dirs,omitempty"`
+	// The node knows surveys. Earlier releases do not.
+	Surveyed      bool `protobuf:"varint,2,opt,name=surveyed,proto3" json:"surveyed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -121,6 +133,13 @@ func (x *ListStateDirsResponse) GetDirs() []*StateDir {
 	return nil
 }
 
+func (x *ListStateDirsResponse) GetSurveyed() bool {
+	if x != nil {
+		return x.Surveyed
+	}
+	return false
+}
+
 // A StateDir is the state directory of a job on a node, or a replica of one.
 type StateDir struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -139,7 +158,11 @@ type StateDir struct {
 	// The number of replicas that the node makes of a directory that it sends.
 	Replicas uint32 `protobuf:"varint,8,opt,name=replicas,proto3" json:"replicas,omitempty"`
 	// The oldest first.
-	Checkpoints   []*Checkpoint `protobuf:"bytes,9,rep,name=checkpoints,proto3" json:"checkpoints,omitempty"`
+	Checkpoints []*Checkpoint `protobuf:"bytes,9,rep,name=checkpoints,proto3" json:"checkpoints,omitempty"`
+	// Survey: the known damage. Other answers leave out directories that cannot be read.
+	Damage string `protobuf:"bytes,10,opt,name=damage,proto3" json:"damage,omitempty"`
+	// Survey: the replicas that the node maintains of the directory.
+	Targets       []*Target `protobuf:"bytes,11,rep,name=targets,proto3" json:"targets,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -237,6 +260,100 @@ func (x *StateDir) GetCheckpoints() []*Checkpoint {
 	return nil
 }
 
+func (x *StateDir) GetDamage() string {
+	if x != nil {
+		return x.Damage
+	}
+	return ""
+}
+
+func (x *StateDir) GetTargets() []*Target {
+	if x != nil {
+		return x.Targets
+	}
+	return nil
+}
+
+// A Target is a replica as its sender sees it.
+type Target struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Empty for the shared directory, and if there is no node for the replica.
+	Node     string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Shared   bool   `protobuf:"varint,2,opt,name=shared,proto3" json:"shared,omitempty"`
+	Complete bool   `protobuf:"varint,3,opt,name=complete,proto3" json:"complete,omitempty"`
+	// The most that is left to send of an incomplete one.
+	UnsentBytes uint64 `protobuf:"varint,4,opt,name=unsent_bytes,json=unsentBytes,proto3" json:"unsent_bytes,omitempty"`
+	// Why the latest attempt to complete it has failed.
+	Failure       string `protobuf:"bytes,5,opt,name=failure,proto3" json:"failure,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Target) Reset() {
+	*x = Target{}
+	mi := &file_stores_v1_stores_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Target) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Target) ProtoMessage() {}
+
+func (x *Target) ProtoReflect() protoreflect.Message {
+	mi := &file_stores_v1_stores_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Target.ProtoReflect.Descriptor instead.
+func (*Target) Descriptor() ([]byte, []int) {
+	return file_stores_v1_stores_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Target) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *Target) GetShared() bool {
+	if x != nil {
+		return x.Shared
+	}
+	return false
+}
+
+func (x *Target) GetComplete() bool {
+	if x != nil {
+		return x.Complete
+	}
+	return false
+}
+
+func (x *Target) GetUnsentBytes() uint64 {
+	if x != nil {
+		return x.UnsentBytes
+	}
+	return 0
+}
+
+func (x *Target) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
 type Checkpoint struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -244,17 +361,19 @@ type Checkpoint struct {
 	Stores    []string               `protobuf:"bytes,2,rep,name=stores,proto3" json:"stores,omitempty"`
 	Completed *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=completed,proto3" json:"completed,omitempty"`
 	// The number of bytes that a restore reads.
-	Bytes         uint64 `protobuf:"varint,4,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	Savepoint     bool   `protobuf:"varint,5,opt,name=savepoint,proto3" json:"savepoint,omitempty"`
-	Label         string `protobuf:"bytes,6,opt,name=label,proto3" json:"label,omitempty"`
-	Final         bool   `protobuf:"varint,7,opt,name=final,proto3" json:"final,omitempty"`
+	Bytes     uint64 `protobuf:"varint,4,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Savepoint bool   `protobuf:"varint,5,opt,name=savepoint,proto3" json:"savepoint,omitempty"`
+	Label     string `protobuf:"bytes,6,opt,name=label,proto3" json:"label,omitempty"`
+	Final     bool   `protobuf:"varint,7,opt,name=final,proto3" json:"final,omitempty"`
+	// Survey: the size of the commit log that follows the checkpoint.
+	LogBytes      uint64 `protobuf:"varint,8,opt,name=log_bytes,json=logBytes,proto3" json:"log_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_stores_v1_stores_proto_msgTypes[3]
+	mi := &file_stores_v1_stores_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -266,7 +385,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_stores_v1_stores_proto_msgTypes[3]
+	mi := &file_stores_v1_stores_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -279,7 +398,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_stores_v1_stores_proto_rawDescGZIP(), []int{3}
+	return file_stores_v1_stores_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -331,6 +450,13 @@ func (x *Checkpoint) GetFinal() bool {
 	return false
 }
 
+func (x *Checkpoint) GetLogBytes() uint64 {
+	if x != nil {
+		return x.LogBytes
+	}
+	return 0
+}
+
 type GetManifestRequest struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Job        string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -343,7 +469,7 @@ type GetManifestRequest struct {
 
 func (x *GetManifestRequest) Reset() {
 	*x = GetManifestRequest{}
-	mi := &file_stores_v1_stores_proto_msgTypes[4]
+	mi := &file_stores_v1_stores_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -355,7 +481,7 @@ func (x *GetManifestRequest) String() string {
 func (*GetManifestRequest) ProtoMessage() {}
 
 func (x *GetManifestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_stores_v1_stores_proto_msgTypes[4]
+	mi := &file_stores_v1_stores_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -368,7 +494,7 @@ func (x *GetManifestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetManifestRequest.ProtoReflect.Descriptor instead.
 func (*GetManifestRequest) Descriptor() ([]byte, []int) {
-	return file_stores_v1_stores_proto_rawDescGZIP(), []int{4}
+	return file_stores_v1_stores_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *GetManifestRequest) GetJob() string {
@@ -402,7 +528,7 @@ type GetManifestResponse struct {
 
 func (x *GetManifestResponse) Reset() {
 	*x = GetManifestResponse{}
-	mi := &file_stores_v1_stores_proto_msgTypes[5]
+	mi := &file_stores_v1_stores_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -414,7 +540,7 @@ func (x *GetManifestResponse) String() string {
 func (*GetManifestResponse) ProtoMessage() {}
 
 func (x *GetManifestResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_stores_v1_stores_proto_msgTypes[5]
+	mi := &file_stores_v1_stores_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -427,7 +553,7 @@ func (x *GetManifestResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetManifestResponse.ProtoReflect.Descriptor instead.
 func (*GetManifestResponse) Descriptor() ([]byte, []int) {
-	return file_stores_v1_stores_proto_rawDescGZIP(), []int{5}
+	return file_stores_v1_stores_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *GetManifestResponse) GetManifest() []byte {
@@ -447,7 +573,7 @@ type DeleteCheckpointRequest struct {
 
 func (x *DeleteCheckpointRequest) Reset() {
 	*x = DeleteCheckpointRequest{}
-	mi := &file_stores_v1_stores_proto_msgTypes[6]
+	mi := &file_stores_v1_stores_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -459,7 +585,7 @@ func (x *DeleteCheckpointRequest) String() string {
 func (*DeleteCheckpointRequest) ProtoMessage() {}
 
 func (x *DeleteCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_stores_v1_stores_proto_msgTypes[6]
+	mi := &file_stores_v1_stores_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -472,7 +598,7 @@ func (x *DeleteCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DeleteCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_stores_v1_stores_proto_rawDescGZIP(), []int{6}
+	return file_stores_v1_stores_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *DeleteCheckpointRequest) GetJob() string {
@@ -497,7 +623,7 @@ type DeleteCheckpointResponse struct {
 
 func (x *DeleteCheckpointResponse) Reset() {
 	*x = DeleteCheckpointResponse{}
-	mi := &file_stores_v1_stores_proto_msgTypes[7]
+	mi := &file_stores_v1_stores_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -509,7 +635,7 @@ func (x *DeleteCheckpointResponse) String() string {
 func (*DeleteCheckpointResponse) ProtoMessage() {}
 
 func (x *DeleteCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_stores_v1_stores_proto_msgTypes[7]
+	mi := &file_stores_v1_stores_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -522,7 +648,7 @@ func (x *DeleteCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DeleteCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_stores_v1_stores_proto_rawDescGZIP(), []int{7}
+	return file_stores_v1_stores_proto_rawDescGZIP(), []int{8}
 }
 
 type CheckResumeRequest struct {
@@ -535,7 +661,7 @@ type CheckResumeRequest struct {
 
 func (x *CheckResumeRequest) Reset() {
 	*x = CheckResumeRequest{}
-	mi := &file_stores_v1_stores_proto_msgTypes[8]
+	mi := &file_stores_v1_stores_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -547,7 +673,7 @@ func (x *CheckResumeRequest) String() string {
 func (*CheckResumeRequest) ProtoMessage() {}
 
 func (x *CheckResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_stores_v1_stores_proto_msgTypes[8]
+	mi := &file_stores_v1_stores_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -560,7 +686,7 @@ func (x *CheckResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckResumeRequest.ProtoReflect.Descriptor instead.
 func (*CheckResumeRequest) Descriptor() ([]byte, []int) {
-	return file_stores_v1_stores_proto_rawDescGZIP(), []int{8}
+	return file_stores_v1_stores_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CheckResumeRequest) GetJob() string {
@@ -585,7 +711,7 @@ type CheckResumeResponse struct {
 
 func (x *CheckResumeResponse) Reset() {
 	*x = CheckResumeResponse{}
-	mi := &file_stores_v1_stores_proto_msgTypes[9]
+	mi := &file_stores_v1_stores_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -597,7 +723,7 @@ func (x *CheckResumeResponse) String() string {
 func (*CheckResumeResponse) ProtoMessage() {}
 
 func (x *CheckResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_stores_v1_stores_proto_msgTypes[9]
+	mi := &file_stores_v1_stores_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -610,7 +736,7 @@ func (x *CheckResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckResumeResponse.ProtoReflect.Descriptor instead.
 func (*CheckResumeResponse) Descriptor() ([]byte, []int) {
-	return file_stores_v1_stores_proto_rawDescGZIP(), []int{9}
+	return file_stores_v1_stores_proto_rawDescGZIP(), []int{10}
 }
 
 type CheckDiskRequest struct {
@@ -621,7 +747,7 @@ type CheckDiskRequest struct {
 
 func (x *CheckDiskRequest) Reset() {
 	*x = CheckDiskRequest{}
-	mi := &file_stores_v1_stores_proto_msgTypes[10]
+	mi := &file_stores_v1_stores_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -633,7 +759,7 @@ func (x *CheckDiskRequest) String() string {
 func (*CheckDiskRequest) ProtoMessage() {}
 
 func (x *CheckDiskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_stores_v1_stores_proto_msgTypes[10]
+	mi := &file_stores_v1_stores_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -646,7 +772,7 @@ func (x *CheckDiskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckDiskRequest.ProtoReflect.Descriptor instead.
 func (*CheckDiskRequest) Descriptor() ([]byte, []int) {
-	return file_stores_v1_stores_proto_rawDescGZIP(), []int{10}
+	return file_stores_v1_stores_proto_rawDescGZIP(), []int{11}
 }
 
 type CheckDiskResponse struct {
@@ -657,7 +783,7 @@ type CheckDiskResponse struct {
 
 func (x *CheckDiskResponse) Reset() {
 	*x = CheckDiskResponse{}
-	mi := &file_stores_v1_stores_proto_msgTypes[11]
+	mi := &file_stores_v1_stores_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -669,7 +795,7 @@ func (x *CheckDiskResponse) String() string {
 func (*CheckDiskResponse) ProtoMessage() {}
 
 func (x *CheckDiskResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_stores_v1_stores_proto_msgTypes[11]
+	mi := &file_stores_v1_stores_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -682,19 +808,21 @@ func (x *CheckDiskResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckDiskResponse.ProtoReflect.Descriptor instead.
 func (*CheckDiskResponse) Descriptor() ([]byte, []int) {
-	return file_stores_v1_stores_proto_rawDescGZIP(), []int{11}
+	return file_stores_v1_stores_proto_rawDescGZIP(), []int{12}
 }
 
 var File_stores_v1_stores_proto protoreflect.FileDescriptor
 
 const file_stores_v1_stores_proto_rawDesc = "" +
 	"\n" +
-	"\x16stores/v1/stores.proto\x12\tstores.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"D\n" +
+	"\x16stores/v1/stores.proto\x12\tstores.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"`\n" +
 	"\x14ListStateDirsRequest\x12\x12\n" +
 	"\x04jobs\x18\x01 \x03(\tR\x04jobs\x12\x18\n" +
-	"\acompare\x18\x02 \x01(\bR\acompare\"@\n" +
+	"\acompare\x18\x02 \x01(\bR\acompare\x12\x1a\n" +
+	"\bsurveyor\x18\x03 \x01(\tR\bsurveyor\"\\\n" +
 	"\x15ListStateDirsResponse\x12'\n" +
-	"\x04dirs\x18\x01 \x03(\v2\x13.stores.v1.StateDirR\x04dirs\"\xf7\x01\n" +
+	"\x04dirs\x18\x01 \x03(\v2\x13.stores.v1.StateDirR\x04dirs\x12\x1a\n" +
+	"\bsurveyed\x18\x02 \x01(\bR\bsurveyed\"\xbc\x02\n" +
 	"\bStateDir\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x14\n" +
@@ -704,7 +832,16 @@ const file_stores_v1_stores_proto_rawDesc = "" +
 	"\x05sends\x18\x06 \x01(\bR\x05sends\x12\x1a\n" +
 	"\bdraining\x18\a \x01(\bR\bdraining\x12\x1a\n" +
 	"\breplicas\x18\b \x01(\rR\breplicas\x127\n" +
-	"\vcheckpoints\x18\t \x03(\v2\x15.stores.v1.CheckpointR\vcheckpoints\"\xce\x01\n" +
+	"\vcheckpoints\x18\t \x03(\v2\x15.stores.v1.CheckpointR\vcheckpoints\x12\x16\n" +
+	"\x06damage\x18\n" +
+	" \x01(\tR\x06damage\x12+\n" +
+	"\atargets\x18\v \x03(\v2\x11.stores.v1.TargetR\atargets\"\x8d\x01\n" +
+	"\x06Target\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
+	"\x06shared\x18\x02 \x01(\bR\x06shared\x12\x1a\n" +
+	"\bcomplete\x18\x03 \x01(\bR\bcomplete\x12!\n" +
+	"\funsent_bytes\x18\x04 \x01(\x04R\vunsentBytes\x12\x18\n" +
+	"\afailure\x18\x05 \x01(\tR\afailure\"\xeb\x01\n" +
 	"\n" +
 	"Checkpoint\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
@@ -713,7 +850,8 @@ const file_stores_v1_stores_proto_rawDesc = "" +
 	"\x05bytes\x18\x04 \x01(\x04R\x05bytes\x12\x1c\n" +
 	"\tsavepoint\x18\x05 \x01(\bR\tsavepoint\x12\x14\n" +
 	"\x05label\x18\x06 \x01(\tR\x05label\x12\x14\n" +
-	"\x05final\x18\a \x01(\bR\x05final\"e\n" +
+	"\x05final\x18\a \x01(\bR\x05final\x12\x1b\n" +
+	"\tlog_bytes\x18\b \x01(\x04R\blogBytes\"e\n" +
 	"\x12GetManifestRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1e\n" +
 	"\n" +
@@ -756,41 +894,43 @@ func file_stores_v1_stores_proto_rawDescGZIP() []byte {
 	return file_stores_v1_stores_proto_rawDescData
 }
 
-var file_stores_v1_stores_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_stores_v1_stores_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_stores_v1_stores_proto_goTypes = []any{
 	(*ListStateDirsRequest)(nil),     // 0: stores.v1.ListStateDirsRequest
 	(*ListStateDirsResponse)(nil),    // 1: stores.v1.ListStateDirsResponse
 	(*StateDir)(nil),                 // 2: stores.v1.StateDir
-	(*Checkpoint)(nil),               // 3: stores.v1.Checkpoint
-	(*GetManifestRequest)(nil),       // 4: stores.v1.GetManifestRequest
-	(*GetManifestResponse)(nil),      // 5: stores.v1.GetManifestResponse
-	(*DeleteCheckpointRequest)(nil),  // 6: stores.v1.DeleteCheckpointRequest
-	(*DeleteCheckpointResponse)(nil), // 7: stores.v1.DeleteCheckpointResponse
-	(*CheckResumeRequest)(nil),       // 8: stores.v1.CheckResumeRequest
-	(*CheckResumeResponse)(nil),      // 9: stores.v1.CheckResumeResponse
-	(*CheckDiskRequest)(nil),         // 10: stores.v1.CheckDiskRequest
-	(*CheckDiskResponse)(nil),        // 11: stores.v1.CheckDiskResponse
-	(*timestamppb.Timestamp)(nil),    // 12: google.protobuf.Timestamp
+	(*Target)(nil),                   // 3: stores.v1.Target
+	(*Checkpoint)(nil),               // 4: stores.v1.Checkpoint
+	(*GetManifestRequest)(nil),       // 5: stores.v1.GetManifestRequest
+	(*GetManifestResponse)(nil),      // 6: stores.v1.GetManifestResponse
+	(*DeleteCheckpointRequest)(nil),  // 7: stores.v1.DeleteCheckpointRequest
+	(*DeleteCheckpointResponse)(nil), // 8: stores.v1.DeleteCheckpointResponse
+	(*CheckResumeRequest)(nil),       // 9: stores.v1.CheckResumeRequest
+	(*CheckResumeResponse)(nil),      // 10: stores.v1.CheckResumeResponse
+	(*CheckDiskRequest)(nil),         // 11: stores.v1.CheckDiskRequest
+	(*CheckDiskResponse)(nil),        // 12: stores.v1.CheckDiskResponse
+	(*timestamppb.Timestamp)(nil),    // 13: google.protobuf.Timestamp
 }
 var file_stores_v1_stores_proto_depIdxs = []int32{
 	2,  // 0: stores.v1.ListStateDirsResponse.dirs:type_name -> stores.v1.StateDir
-	3,  // 1: stores.v1.StateDir.checkpoints:type_name -> stores.v1.Checkpoint
-	12, // 2: stores.v1.Checkpoint.completed:type_name -> google.protobuf.Timestamp
-	0,  // 3: stores.v1.StoreService.ListStateDirs:input_type -> stores.v1.ListStateDirsRequest
-	4,  // 4: stores.v1.StoreService.GetManifest:input_type -> stores.v1.GetManifestRequest
-	6,  // 5: stores.v1.StoreService.DeleteCheckpoint:input_type -> stores.v1.DeleteCheckpointRequest
-	8,  // 6: stores.v1.StoreService.CheckResume:input_type -> stores.v1.CheckResumeRequest
-	10, // 7: stores.v1.StoreService.CheckDisk:input_type -> stores.v1.CheckDiskRequest
-	1,  // 8: stores.v1.StoreService.ListStateDirs:output_type -> stores.v1.ListStateDirsResponse
-	5,  // 9: stores.v1.StoreService.GetManifest:output_type -> stores.v1.GetManifestResponse
-	7,  // 10: stores.v1.StoreService.DeleteCheckpoint:output_type -> stores.v1.DeleteCheckpointResponse
-	9,  // 11: stores.v1.StoreService.CheckResume:output_type -> stores.v1.CheckResumeResponse
-	11, // 12: stores.v1.StoreService.CheckDisk:output_type -> stores.v1.CheckDiskResponse
-	8,  // [8:13] is the sub-list for method output_type
-	3,  // [3:8] is the sub-list for method input_type
-	3,  // [3:3] is the sub-list for extension type_name
-	3,  // [3:3] is the sub-list for extension extendee
-	0,  // [0:3] is the sub-list for field type_name
+	4,  // 1: stores.v1.StateDir.checkpoints:type_name -> stores.v1.Checkpoint
+	3,  // 2: stores.v1.StateDir.targets:type_name -> stores.v1.Target
+	13, // 3: stores.v1.Checkpoint.completed:type_name -> google.protobuf.Timestamp
+	0,  // 4: stores.v1.StoreService.ListStateDirs:input_type -> stores.v1.ListStateDirsRequest
+	5,  // 5: stores.v1.StoreService.GetManifest:input_type -> stores.v1.GetManifestRequest
+	7,  // 6: stores.v1.StoreService.DeleteCheckpoint:input_type -> stores.v1.DeleteCheckpointRequest
+	9,  // 7: stores.v1.StoreService.CheckResume:input_type -> stores.v1.CheckResumeRequest
+	11, // 8: stores.v1.StoreService.CheckDisk:input_type -> stores.v1.CheckDiskRequest
+	1,  // 9: stores.v1.StoreService.ListStateDirs:output_type -> stores.v1.ListStateDirsResponse
+	6,  // 10: stores.v1.StoreService.GetManifest:output_type -> stores.v1.GetManifestResponse
+	8,  // 11: stores.v1.StoreService.DeleteCheckpoint:output_type -> stores.v1.DeleteCheckpointResponse
+	10, // 12: stores.v1.StoreService.CheckResume:output_type -> stores.v1.CheckResumeResponse
+	12, // 13: stores.v1.StoreService.CheckDisk:output_type -> stores.v1.CheckDiskResponse
+	9,  // [9:14] is the sub-list for method output_type
+	4,  // [4:9] is the sub-list for method input_type
+	4,  // [4:4] is the sub-list for extension type_name
+	4,  // [4:4] is the sub-list for extension extendee
+	0,  // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_stores_v1_stores_proto_init() }
@@ -804,7 +944,7 @@ func file_stores_v1_stores_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_stores_v1_stores_proto_rawDesc), len(file_stores_v1_stores_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

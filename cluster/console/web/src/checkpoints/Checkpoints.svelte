@@ -1,4 +1,4 @@
-<!-- @component The latest checkpoints with their phases and failures, and those from which the job can resume. -->
+<!-- @component The latest checkpoints with their phases and failures, their replicas, and those from which the job can resume. -->
 <script lang="ts">
 	import type { Job } from '../job/job';
 	import { age, bytes, count, duration, exact, moment, nanos, none, num } from '../lib/format';
@@ -8,6 +8,7 @@
 	import Problem from '../parts/Problem.svelte';
 	import Tile from '../parts/Tile.svelte';
 	import Bars from './Bars.svelte';
+	import Replicas from './Replicas.svelte';
 	import Run from './Run.svelte';
 	import Runs from './Runs.svelte';
 	import { hasFailed, phases, readRuns, took } from './runs';
@@ -66,6 +67,7 @@
 		<Bars {runs} {chosen} />
 	</Card>
 {/if}
+<Replicas {job} />
 <div class="split">
 	{#if runs.length > 0}
 		<Runs {runs} {chosen} />
