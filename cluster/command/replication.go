@@ -40,7 +40,8 @@ func ownerOfCopy(c *nodev1.StateCopy) string {
 	if c.Kind == nodev1.StateCopy_KIND_BUCKET {
 		return "the job"
 	}
-	return cmp.Or(c.Owner, "directory "+c.Store)
+	const digits = 6 // the end of an identity is random, and tells directories apart
+	return cmp.Or(c.Owner, "unknown node ("+c.Store[max(0, len(c.Store)-digits):]+")")
 }
 
 func placeOfCopy(c *nodev1.StateCopy) string {

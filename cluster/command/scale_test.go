@@ -91,7 +91,8 @@ func TestScaleCommands(t *testing.T) {
 		{"nodes", ExitOK, "connected, drained", nil},
 		{"nodes", ExitOK, "connected, draining: runs job x", nil},
 		{"jobs", ExitOK, "12 key groups to move", nil},
-		{"job x", ExitOK, "rescaled  to a parallelism of 6", &nodev1.GetJobRequest{Name: "x"}},
+		{"job x", ExitOK, "rescaled  to a parallelism of 6", &nodev1.GetJobRequest{Name: "x", Replication: true}},
+		{"job x", ExitOK, "the replicas are unknown", &nodev1.GetJobRequest{Name: "x", Replication: true}},
 	} {
 		f.asked = nil
 		got := try(t, nil, Options{}, "-to "+srv.URL+" "+c.args)

@@ -40,9 +40,17 @@ type survey struct {
 
 func (s *survey) latest() uint64 { return control.LatestCheckpoint(s.job).GetId() }
 
+// answered returns the nodes that have answered, sorted.
+func (s *survey) answered() []string { return slices.Sorted(maps.Keys(s.answers)) }
+
+// silent returns the other known nodes, sorted.
+func (s *survey) silent() []string {
+	return place.Without(slices.Compact(slices.Sorted(slices.Values(s.known))), s.answered())
+}
+
 // dirs returns the directories that the nodes have listed, by node. Earlier releases all list the shared directory.
 func (s *survey) dirs() (all []*storesv1.StateDir) {
-	for _, node := range slices.Sorted(maps.Keys(s.answers)) {
+	for _, node := range s.answered() {
 		for _, d := range s.answers[node].Dirs {
 			if !d.Shared || node == s.self {
 				all = append(all, d)
@@ -174,8 +182,9 @@ func (s *survey) copiesOf(p *part) (all []*nodev1.StateCopy) {
 		return s.judge(p, kind, node, d)
 	}
 
-	if p.owner != "" {
-		all = append(all, judge(nodev1.StateCopy_KIND_ORIGINAL, p.owner))
+	all = append(all, judge(nodev1.StateCopy_KIND_ORIGINAL, p.owner))
+	if p.owner == "" && s.silent() != nil { // one of them may be the owner
+		all[0].Status = away
 	}
 	for _, t := range s.targetsOf(p) {
 		kind := nodev1.StateCopy_KIND_REPLICA
@@ -199,9 +208,6 @@ func (s *survey) copiesOf(p *part) (all []*nodev1.StateCopy) {
 		if isLacking || d.Sends || len(d.Targets) > 0 {
 			all = append(all, s.judge(p, kindOf(d), d.Node, d))
 		}
-	}
-	if len(all) == 0 {
-		all = append(all, s.judge(p, nodev1.StateCopy_KIND_ORIGINAL, "", nil))
 	}
 	return all
 }
@@ -278,18 +284,16 @@ func (s *survey) judge(p *part, kind nodev1.StateCopy_Kind, node string, d *stor
 
 // notes returns the limits of a list of copies.
 func (s *survey) notes(copies []*nodev1.StateCopy) (all []string) {
-	var silent, older []string
-	for _, node := range slices.Compact(slices.Sorted(slices.Values(s.known))) {
-		if a := s.answers[node]; a == nil {
-			silent = append(silent, node)
-		} else if !a.Surveyed {
+	var older []string
+	for _, node := range s.answered() {
+		if !s.answers[node].Surveyed {
 			older = append(older, node)
 		}
 	}
 	if !s.isConfirmed {
 		all = append(all, "no quorum has confirmed the latest checkpoint, so it is unknown which copies are up to date")
 	}
-	if silent != nil {
+	if silent := s.silent(); silent != nil {
 		all = append(all, "no answer from "+strings.Join(silent, ", ")+", which may have further copies")
 	}
 	if older != nil {
@@ -300,7 +304,7 @@ func (s *survey) notes(copies []*nodev1.StateCopy) (all []string) {
 	switch {
 	case len(copies) == 0:
 		all = append(all, "no node that has answered has state of the job")
-	case !slices.ContainsFunc(copies, isReplica):
+	case !slices.ContainsFunc(copies, isReplica) && s.silent() == nil:
 		all = append(all, "the nodes keep no replicas; that takes a second node and -copies 1, or -copies-dir")
 	}
 	return all

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"slices"
 	"strings"
 
@@ -39,7 +38,7 @@ func (m *Manager) Replication(ctx context.Context, j *controlv1.Job, isConfirmed
 
 	r := s.replication()
 	if slices.ContainsFunc(r.Copies, mayHaveRaced) {
-		m.ask(ctx, &s, slices.Collect(maps.Keys(s.answers)))
+		m.ask(ctx, &s, s.answered())
 		r = s.replication()
 	}
 	return r

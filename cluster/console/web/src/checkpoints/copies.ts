@@ -29,7 +29,7 @@ export function partsOf(copies: Copy[]): Part[] {
 	const parts = new Map<string, Part>();
 	for (const copy of copies) {
 		const { store = '', kind } = copy;
-		const owner = kind === 'KIND_BUCKET' ? 'the job' : (copy.owner ?? `directory ${store}`);
+		const owner = kind === 'KIND_BUCKET' ? 'the job' : (copy.owner ?? `unknown node (${store.slice(-6)})`);
 		const part = parts.get(store) ?? { store, owner, replicas: [] };
 		parts.set(store, part);
 		if (kind === 'KIND_ORIGINAL') part.original = copy;
