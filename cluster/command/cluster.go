@@ -308,7 +308,7 @@ func (a *app) clusterCommands() []*cli.Command {
 			r, err := ask(ctx, &a.cluster, api.ListJobs, &nodev1.ListJobsRequest{})
 			return a.print("jobs", r, err)
 		}),
-		a.askCommand("job JOB", "show a job, and the replicas of its state", a.showJob),
+		a.askCommand("job JOB", "show a job", a.showJob),
 		a.logsCommand(),
 		withFlags(a.askCommand("cancel JOB", "end a job at once; submitted again it resumes from its latest checkpoint",
 			func(ctx context.Context, name string) error {
