@@ -24,7 +24,7 @@ func TestLimitedIntake(t *testing.T) {
 			latency + "it expects to meet for the records that it admits."},
 		{"conflict", governor.Reason{WindowBound: governor.BoundFloor, Conflict: governor.LatencyBelowBatch}, 0,
 			latency + "it does not expect to meet."},
-		{"met despite a conflict", governor.Reason{WindowBound: governor.BoundFloor, Conflict: governor.LatencyBelowBatch},
+		{"met anyway", governor.Reason{WindowBound: governor.BoundFloor, Conflict: governor.LatencyBelowBatch},
 			20 * time.Millisecond, latency + "is met."},
 		{"checkpoint", governor.Reason{WindowBound: governor.BoundCheckpoint, Stall: time.Millisecond},
 			20 * time.Millisecond, " ahead of a checkpoint" + latency + "is met."},

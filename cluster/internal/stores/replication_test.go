@@ -28,8 +28,10 @@ func TestJudgeCopies(t *testing.T) {
 			"a CURRENT, b BEHIND"},
 		{"an old original", func(_ *survey, o, _ *dir) { o.Checkpoints[0].Id = 3 }, "a BEHIND, b CURRENT"},
 		{"a wiped disk", func(s *survey, _, _ *dir) { s.answers["b"].Dirs = nil }, "a CURRENT, b MISSING"},
-		{"a silent replica", func(s *survey, _, _ *dir) { delete(s.answers, "b") }, "a CURRENT, b AWAY; no answer from b"},
-		{"a silent owner", func(s *survey, _, _ *dir) { delete(s.answers, "a") }, "a AWAY, b CURRENT; no answer from a"},
+		{"a silent replica", func(s *survey, _, _ *dir) { delete(s.answers, "b") },
+			"a CURRENT, b AWAY; no answer from b"},
+		{"a silent owner", func(s *survey, _, _ *dir) { delete(s.answers, "a") },
+			"a AWAY, b CURRENT; no answer from a"},
 		{"a rebuild", func(_ *survey, o, _ *dir) { o.Targets[0] = &storesv1.Target{Node: "b", UnsentBytes: 5} },
 			"a CURRENT, b REBUILDING 5"},
 		{"damage", func(_ *survey, _, r *dir) { r.Damage = "a checksum" }, "a CURRENT, b DAMAGED"},
@@ -42,8 +44,8 @@ func TestJudgeCopies(t *testing.T) {
 		}, "a CURRENT, b UNSPECIFIED; the earlier release on b"},
 	} {
 		newDir := func(node string) *dir {
-			latest := &storesv1.Checkpoint{Id: 7, Stores: []string{"A"}, LogBytes: 100}
-			return &dir{Node: node, Store: "A", Own: node == "a", Replicas: 1, Checkpoints: []*storesv1.Checkpoint{latest}}
+			latest := []*storesv1.Checkpoint{{Id: 7, Stores: []string{"A"}, LogBytes: 100}}
+			return &dir{Node: node, Store: "A", Own: node == "a", Replicas: 1, Checkpoints: latest}
 		}
 		original, replica := newDir("a"), newDir("b")
 		original.Targets = []*storesv1.Target{{Node: "b", Complete: true}}

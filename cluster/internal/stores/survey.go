@@ -48,7 +48,7 @@ func mayHaveRaced(c *nodev1.StateCopy) bool {
 	return c.Status == behind || c.Status == damaged || c.Status == missing
 }
 
-// ask replaces the answers of a survey by those that some nodes give in time.
+// ask asks some nodes, and replaces the answers of a survey. It leaves out the nodes that fail or are late.
 func (m *Manager) ask(ctx context.Context, s *survey, nodes []string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -81,7 +81,7 @@ func (m *Manager) surveyDirs(j *controlv1.Job, withShared bool) (all []*storesv1
 		}
 		var targets []*storesv1.Target
 		var damage error
-		if !d.Shared { // before the disk is read, which then has at least what the sender has seen
+		if !d.Shared { // first, so that the disk is no older than the view of the sender
 			targets, damage = m.surveySender(j, d.Store)
 		}
 		if d.Own {
