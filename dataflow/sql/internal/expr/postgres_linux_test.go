@@ -127,8 +127,9 @@ func (j *judge) compare(t *testing.T, list string) result {
 var (
 	jsonOperator = regexp.MustCompile(` [-#]>>? `)
 	// laxer matches a call and PostgreSQL's error if that depends on the C library's locale, or if it does not cast a
-	// value to the type of a range's bounds.
-	laxer = regexp.MustCompile(`(?s)[^[:ascii:]].*ltree syntax error|does not exist: .*(range @>|<@ \w+range)`)
+	// value to the type of a range's bounds, or a citext to the type name, for which Flyball has text.
+	laxer = regexp.MustCompile(`(?s)[^[:ascii:]].*ltree syntax error|does not exist: .*(range @>|<@ \w+range)|` +
+		`function convert_\w+\(\w+, citext\) does not exist`)
 	// stricter matches a call and its error if PostgreSQL overlooks a bad pattern beside NULL or infinity, or reads an
 	// interval as a zone, or a number as a day of a year.
 	stricter = regexp.MustCompile(`(?s)(NULL|infinity).*error: .*(not recognized|stride)|^"timezone"\('[^']*',|` +

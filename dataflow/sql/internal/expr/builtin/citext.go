@@ -24,10 +24,10 @@ func citexts() table {
 	replace := matchers["regexp_replace(text, text!, text!, text!=) text"].(Many)
 	split := func(c *Site, a []value, yield func(string, value)) { splitRegex(c, inAnyCase(a), yield) }
 	return table{
-		"~~ ~~*(citext, text!) bool":   ilike,
-		"!~~ !~~*(citext, text!) bool": not(ilike),
-		"~ ~*(citext, text!) bool":     matcher("i"),
-		"!~ !~*(citext, text!) bool":   not(matcher("i")),
+		"~~ ~~*(citext, text|citext!) bool":   ilike,
+		"!~~ !~~*(citext, text|citext!) bool": not(ilike),
+		"~ ~*(citext, text|citext!) bool":     matcher("i"),
+		"!~ !~*(citext, text|citext!) bool":   not(matcher("i")),
 
 		"regexp_match(citext, citext!, text!=) text[]": func(c *Site, a []value) value {
 			return match(c, inAnyCase(a))

@@ -43,6 +43,10 @@ func numberToChar(c *Site, a, template value) value {
 	t := cached(c, template.S, "", func() numberTemplate { return c.numberTemplate(template.S) })
 	digits, isNegative := strings.CutPrefix(c.decimal(a, len(t.fraction)), "-")
 	whole, fraction, _ := strings.Cut(digits, ".")
+	if t.after != "" && len(fraction) < len(t.fraction) { // PostgreSQL ends its text at the first missing digit
+		fault.Refuse(c.At, "to_char of a float with fewer digits than its template, and text after them",
+			"cast it to numeric")
+	}
 	if width := t.width(); len(whole) > width {
 		whole, fraction = strings.Repeat("#", width), strings.Repeat("#", len(fraction))
 	}

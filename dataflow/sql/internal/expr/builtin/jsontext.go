@@ -2,6 +2,7 @@ package builtin
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
@@ -110,7 +111,16 @@ func rawChild(c *Site, a, key value) value {
 
 func rawAtKeys(c *Site, a []value) value { return c.raw(c.rawAt(a[0].RawJSON(), a[1:])) }
 
-func rawAtPath(c *Site, a, path value) value { return c.raw(c.rawAt(a.RawJSON(), elements(path))) }
+// rawAtPath keeps the space before a scalar if the path is empty and nothing is unquoted, as PostgreSQL does.
+func rawAtPath(c *Site, a, path value) value {
+	j, keys := a.RawJSON(), elements(path)
+	found := c.raw(c.rawAt(j, keys))
+	isUnquoted := c.Kind != row.JSONText && (j[0] == '"' || j == "null")
+	if len(keys) == 0 && isScalar(row.JSON(j)) && !isUnquoted {
+		found.S = a.S[:strings.Index(a.S, string(j))+len(j)]
+	}
+	return found
+}
 
 // rawAt returns the last value with a path, or "". It searches all members with a repeated key.
 func (c *Site) rawAt(j row.RawJSON, path []value) (found row.RawJSON) {

@@ -50,6 +50,8 @@ to_json(ROW(1, ARRAY[ROW(1e20::float8)], json '{"b":1, "a":2}')), to_jsonb(ARRAY
 coalesce(ROW(1, NULL::int)) IS NULL, coalesce(ROW(1, NULL::int)) IS NOT NULL, coalesce(ROW(NULL::int)) IS NULL, ROW(ROW(NULL)) IS NULL
 'A'::citext = 'a', 'A'::citext = 'a'::text, 'A'::citext = 'a'::varchar(3), 'A'::citext IN ('a', 'b'), 'A'::citext IN ('a'::text, 'b')
 'A'::citext = ANY ('{a}'), 'A'::citext = ANY ('{a}'::text[]), nullif('A'::citext, 'a'), nullif('A'::citext, 'a'::text), 'A'::citext LIKE 'a'
+' true '::json #> '{}', ' 1 '::json #>> '{}', ' "a" '::json #> '{}', ' "a" '::json #>> '{}', ' null '::json #>> '{}', ' [1 ] '::json #> '{}'
+'ab' LIKE 'A%'::citext, 'ab' NOT LIKE 'A%'::citext, 'ab' ~ 'A'::citext, 'ab' !~ 'A'::citext, 'ab'::text LIKE 'A%'::citext, 'ab'::citext ~ 'A'::citext
 coalesce('A'::citext, 'a'::text), greatest('B'::citext, 'a'), CASE 'A'::citext WHEN 'a' THEN 1 END, 'A'::public.citext OPERATOR(public.=) 'a'
 'a'::char(3) = 'a '::text, 'a'::char(3) = 'a '::varchar(3), 'a'::char(3) IN ('a ', 'b'), coalesce('a'::char(3), 'b'::text), 'abc'::char
 CASE WHEN true THEN 'a'::char(3) ELSE 'b'::text END, CASE WHEN true THEN 'a '::text ELSE 'b'::char(3) END, jsonb_build_object('a'::char(3), 'b'::char(3))
