@@ -129,7 +129,7 @@ const (
 	bucketRemedy  = "bring the store back, or correct its address or keys; the job goes on by itself"
 	diskRemedy    = "a disk that responds, or a faster one"
 	sinkRemedy    = "a destination that responds, or a faster one"
-	restartRemedy = "if the error comes again, remove its cause; the job resumes from its latest checkpoint by itself"
+	restartRemedy = "if the error comes again, remove its cause; the job resumes from its last commit by itself"
 	uploadRemedy  = "a faster or nearer store, checkpoints less often (-interval), or uploads in the background " +
 		"(-copies-lag)"
 	returnRemedy = "a cheaper step, or one that waits less"
@@ -295,7 +295,7 @@ var wordings = [endOfKinds]wording{
 	}},
 
 	JobFailed: {CauseFailure, titledOr("the step %q had an error", "an error has ended it"),
-		quoting("remove the cause of the error, then start the job again; it resumes from its latest checkpoint")},
+		quoting("remove the cause of the error, then start the job again; it resumes from its last commit")},
 	AttemptFailed: {CauseFailure, titledOr("the step %q had an error", "its latest attempt has failed"),
 		quoting(restartRemedy)},
 	NotRecovered: {CauseFailure, plain("it has no checkpoint since its restart"), quoting(restartRemedy)},

@@ -310,7 +310,7 @@ func (a *app) clusterCommands() []*cli.Command {
 		}),
 		a.askCommand("job JOB", "show a job", a.showJob),
 		a.logsCommand(),
-		withFlags(a.askCommand("cancel JOB", "end a job at once; submitted again it resumes from its latest checkpoint",
+		withFlags(a.askCommand("cancel JOB", "end a job at once; submitted again it resumes from its last commit",
 			func(ctx context.Context, name string) error {
 				how := nodev1.StopJobRequest_HOW_CANCEL
 				if a.cancelFlags.Forget {

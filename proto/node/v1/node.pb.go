@@ -98,7 +98,7 @@ const (
 	StopJobRequest_HOW_STOP StopJobRequest_How = 1
 	// End the input here: open windows fire, and their output is committed.
 	StopJobRequest_HOW_DRAIN StopJobRequest_How = 2
-	// Stop at once. The next submission resumes from the latest checkpoint.
+	// Stop at once. The next submission resumes from the last commit.
 	StopJobRequest_HOW_CANCEL StopJobRequest_How = 3
 	// Stop at once and delete the state on all nodes. The next submission starts from the beginning.
 	StopJobRequest_HOW_FORGET StopJobRequest_How = 4

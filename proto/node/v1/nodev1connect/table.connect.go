@@ -39,8 +39,8 @@ const (
 
 // TableServiceClient is a client for the node.v1.TableService service.
 type TableServiceClient interface {
-	// GetRow returns the row that a key has in the latest committed checkpoint. It waits for a few seconds while the job
-	// restarts or the key moves, and then fails with the code Unavailable. NotFound is for jobs and tables, not for rows.
+	// GetRow returns the row that a key has as of the last commit. It waits for a few seconds while the job restarts or
+	// the key moves, and then fails with the code Unavailable. NotFound is for jobs and tables, not for rows.
 	GetRow(context.Context, *v1.GetRowRequest) (*v1.GetRowResponse, error)
 }
 
@@ -80,8 +80,8 @@ func (c *tableServiceClient) GetRow(ctx context.Context, req *v1.GetRowRequest) 
 
 // TableServiceHandler is an implementation of the node.v1.TableService service.
 type TableServiceHandler interface {
-	// GetRow returns the row that a key has in the latest committed checkpoint. It waits for a few seconds while the job
-	// restarts or the key moves, and then fails with the code Unavailable. NotFound is for jobs and tables, not for rows.
+	// GetRow returns the row that a key has as of the last commit. It waits for a few seconds while the job restarts or
+	// the key moves, and then fails with the code Unavailable. NotFound is for jobs and tables, not for rows.
 	GetRow(context.Context, *v1.GetRowRequest) (*v1.GetRowResponse, error)
 }
 

@@ -85,7 +85,7 @@ export function actionsOn(job: Job): Action[] {
 	];
 	const cancel: Action = {
 		title: 'Cancel',
-		effect: 'Ends the job at once. When it is submitted again, it resumes from its latest checkpoint.',
+		effect: 'Ends the job at once. When it is submitted again, it resumes from its last commit.',
 		isGrave: true,
 		command: () => job.command(['cancel']),
 		run: stop('HOW_CANCEL', 'The job is canceled.'),
