@@ -47,9 +47,9 @@ func compare(metric func(result) float64, digits int) []measure.Column[row] {
 		hotspotColumn,
 		measure.Show("static", func(r row) []float64 { return measure.Each(r.static, metric) }, 1, 0),
 		balanced("balanced", metric, 1, 0),
-		measure.Show("ratio", func(r row) []float64 {
-			return measure.Ratios(measure.Each(r.balanced, metric), measure.Each(r.static, metric))
-		}, 1, digits),
+		measure.ShowRatio("ratio", func(r row) (runs, rival []float64) {
+			return measure.Each(r.balanced, metric), measure.Each(r.static, metric)
+		}, digits),
 		balanced("moves", func(r result) float64 { return float64(r.Moves) }, 1, 0),
 		balanced("restarts", func(r result) float64 { return float64(r.Restarts) }, 1, 0),
 	}
@@ -139,7 +139,7 @@ func digest(results []result) string {
 	measure.Table(&b, []measure.Column[row]{
 		hotspotColumn,
 		measure.Show("static, 1,000 points a second", static, 1e-3, 1), measure.Show("balanced", moving, 1e-3, 1),
-		measure.Show("ratio", func(r row) []float64 { return measure.Ratios(moving(r), static(r)) }, 1, 2),
+		measure.ShowRatio("ratio", func(r row) (runs, rival []float64) { return moving(r), static(r) }, 2),
 		measure.Show("static, p99 latency, s", figures("latency", false, p99), 1e-3, 1),
 		measure.Show("balanced", figures("latency", true, p99), 1e-3, 2),
 	}, rowsOf(results, "throughput"))

@@ -102,7 +102,7 @@ func table(all []*contender) string {
 	measure.Table(&text, []measure.Column[*contender]{
 		measure.NewColumn("program", func(c *contender) string { return c.name }),
 		measure.Show("CPU seconds", func(c *contender) []float64 { return c.seconds }, 1, 2),
-		measure.Show("÷ the loop", func(c *contender) []float64 { return c.over(all[0]) }, 1, 2),
+		measure.ShowRatio("÷ the loop", func(c *contender) (_, _ []float64) { return c.seconds, all[0].seconds }, 2),
 		measure.Show("elapsed seconds", func(c *contender) []float64 { return c.elapsed }, 1, 2),
 		measure.Show("MiB", func(c *contender) []float64 { return c.peaks }, 1, 0),
 	}, all)

@@ -44,9 +44,13 @@ func table(rows []row) string {
 		if measure.Median(r.costs(flink)) > 2*alone[flink] && measure.Median(r.costs(flyball)) > 2*alone[flyball] {
 			engines = spread(r.ratios(alone))
 		}
+		ratio := spread(r.ratios([2]float64{}))
+		if measure.RatioOf(r.costs(flyball), r.costs(flink)).IsNoise {
+			ratio += " " + measure.NoiseMark
+		}
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s | %.0f, %.0f | %s |\n", r.query, every,
-			spread(r.costs(flink)), spread(r.costs(flyball)), spread(r.ratios([2]float64{})), engines,
-			r.peak(flink), r.peak(flyball), r.lengths())
+			spread(r.costs(flink)), spread(r.costs(flyball)), ratio, engines, r.peak(flink), r.peak(flyball),
+			r.lengths())
 	}
 	return b.String()
 }

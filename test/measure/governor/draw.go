@@ -50,7 +50,7 @@ func ratioPicture(of section, all []comparison) measure.Picture {
 			color = measure.Red
 		}
 		label := fmt.Sprintf("%s / %s", one.Operator, one.with)
-		p.Dots = append(p.Dots, measure.Dot{Label: label, Spread: one.speed, Color: color})
+		p.Dots = append(p.Dots, measure.Dot{Label: label, Spread: one.speed.Spread, Color: color})
 	}
 	return p
 }

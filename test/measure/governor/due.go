@@ -68,14 +68,14 @@ func dueTable(b *strings.Builder, results []result) {
 				continue
 			}
 			fixed, pid := having(results, r.setting, nonePolicy), having(results, r.setting, pidPolicy)
-			ratio := func(other []result, of func(result) float64) measure.Spread {
-				return measure.SpreadOf(measure.Ratios(measure.Each(r.results, of), measure.Each(other, of)))
+			ratio := func(other []result, of func(result) float64) measure.Ratio {
+				return measure.RatioOf(measure.Each(r.results, of), measure.Each(other, of))
 			}
 			median := func(some []result) float64 { return measure.Median(measure.Each(some, p99)) }
 			overFixed, overPID := ratio(fixed, p99), ratio(pid, p99)
 			toFixed, toPID = append(toFixed, overFixed.Mid), append(toPID, overPID.Mid)
 			text += fmt.Sprintf("| %s | %s | %.0f, %.0f, %.0f | %s | %s | %.1f |\n", name, r.Operator, median(fixed),
-				median(pid), median(r.results), overFixed.Cell(1, 2), overPID.Cell(1, 2), ratio(fixed, saving).Mid)
+				median(pid), median(r.results), overFixed.Cell(2), overPID.Cell(2), ratio(fixed, saving).Mid)
 		}
 		if len(toFixed) > 1 {
 			text += fmt.Sprintf("| %s | **mean of %d** |  | **%.2f** | **%.2f** |  |\n", name, len(toFixed),

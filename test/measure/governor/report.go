@@ -55,7 +55,7 @@ func saves(results []result) (v []float64) {
 type comparison struct {
 	setting
 	with                   policy
-	speed, latency, saving measure.Spread
+	speed, latency, saving measure.Ratio
 }
 
 // compare compares the governor with the other policies in each setting. It uses the latency since due if the input
@@ -74,8 +74,8 @@ func compare(results []result) (all []comparison) {
 			if len(ours) == 0 || len(theirs) == 0 {
 				continue
 			}
-			against := func(f func(result) float64) measure.Spread {
-				return measure.SpreadOf(measure.Ratios(measure.Each(ours, f), measure.Each(theirs, f)))
+			against := func(f func(result) float64) measure.Ratio {
+				return measure.RatioOf(measure.Each(ours, f), measure.Each(theirs, f))
 			}
 			all = append(all, comparison{
 				setting: s, with: with, speed: against(result.perSecond), latency: against(p99),

@@ -171,7 +171,7 @@ func comparisons(b *strings.Builder, all []comparison) {
 					continue
 				}
 				fmt.Fprintf(b, "| %s | %s | %s | %s | %s | %s |\n", name, c.Operator, with,
-					c.speed.Cell(1, 2), c.latency.Cell(1, 2), c.saving.Cell(1, 2))
+					c.speed.Cell(2), c.latency.Cell(2), c.saving.Cell(2))
 				speeds, latencies = append(speeds, c.speed.Mid), append(latencies, c.latency.Mid)
 			}
 			if len(speeds) > 1 {

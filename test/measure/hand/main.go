@@ -92,7 +92,7 @@ func report(results []result) string {
 		measure.NewColumn("query", func(r row) string { return r.hand[0].Query }),
 		measure.Show("by hand", func(r row) []float64 { return costs(r.hand) }, 1, 2),
 		measure.Show("Flyball", func(r row) []float64 { return costs(r.flow) }, 1, 2),
-		measure.Show("ratio", func(r row) []float64 { return measure.Ratios(costs(r.flow), costs(r.hand)) }, 1, 2),
+		measure.ShowRatio("ratio", func(r row) (runs, rival []float64) { return costs(r.flow), costs(r.hand) }, 2),
 		both("MiB", func(r result) float64 { return float64(r.Peak) / (1 << 20) }),
 		measure.NewColumn("million events", func(r row) string { return fmt.Sprint(float64(r.hand[0].Events) / 1e6) }),
 		both("checkpoints", func(r result) float64 { return float64(r.Checkpoints) }),

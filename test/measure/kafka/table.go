@@ -30,6 +30,6 @@ func writeTable(w io.Writer, rounds [][2]result) {
 		theirs := measure.Each(rounds, func(r [2]result) float64 { return f.of(r[0]) })
 		ours := measure.Each(rounds, func(r [2]result) float64 { return f.of(r[1]) })
 		fmt.Fprintf(w, "| %s | %s | %s | %s |\n", f.title, measure.SpreadOf(theirs).Cell(1, f.digits),
-			measure.SpreadOf(ours).Cell(1, f.digits), measure.SpreadOf(measure.Ratios(ours, theirs)).Cell(1, 2))
+			measure.SpreadOf(ours).Cell(1, f.digits), measure.RatioOf(ours, theirs).Cell(2))
 	}
 }

@@ -42,8 +42,8 @@ func metric(title string, m mode, of func(result) float64, by float64, digits in
 
 // ratio returns a column with the ratio of a metric in two modes, from trials that ran one after the other.
 func ratio(title string, over, under mode, of func(result) float64) measure.Column[row] {
-	values := func(r row) []float64 { return measure.Ratios(r.each(over, of), r.each(under, of)) }
-	return measure.Show(title, values, 1, 2)
+	sides := func(r row) (runs, rival []float64) { return r.each(over, of), r.each(under, of) }
+	return measure.ShowRatio(title, sides, 2)
 }
 
 var columns = []measure.Column[row]{

@@ -56,8 +56,8 @@ type pair struct{ ours, other row }
 
 // against returns a column with the ratio of a metric between the replica and the other way.
 func against(title string, of func(result) float64) measure.Column[pair] {
-	values := func(p pair) []float64 { return measure.Ratios(p.ours.each(of), p.other.each(of)) }
-	return measure.Show(title, values, 1, 2)
+	sides := func(p pair) (runs, rival []float64) { return p.ours.each(of), p.other.each(of) }
+	return measure.ShowRatio(title, sides, 2)
 }
 
 var ratios = []measure.Column[pair]{

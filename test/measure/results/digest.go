@@ -97,6 +97,10 @@ func transferDigest(out string) string {
 			measure.SpreadOf(numbers(run+`(\d+)`+memory, out)).Cell(1, 0),
 			measure.SpreadOf(numbers(run+`\d+`+memory+skip+`(\d+)`+memory, out)).Cell(1, 0))
 	}
-	ratio := measure.SpreadOf(measure.Ratios(speeds[1], speeds[0]))
-	return fmt.Sprintf("%s\nFlyball needs %s of the CPU time.", text, ratio.Cell(1, 2))
+	ratio := measure.RatioOf(reciprocals(speeds[0]), reciprocals(speeds[1]))
+	return fmt.Sprintf("%s\nFlyball needs %s of the CPU time.", text, ratio.Cell(2))
+}
+
+func reciprocals(values []float64) []float64 {
+	return measure.Each(values, func(x float64) float64 { return 1 / x })
 }

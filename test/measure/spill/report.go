@@ -82,7 +82,10 @@ func digest(results []result) string {
 		metric("CPU seconds for a million events", 2, func(_, r result) float64 {
 			return r.CPU / float64(r.Size) * 1e6
 		}),
-		metric("÷ the same without a goal", 2, func(whole, got result) float64 { return got.CPU / whole.CPU }),
+		measure.ShowRatio("÷ the same without a goal", func(r *row) (runs, rival []float64) {
+			return measure.Each(r.pairs, func(p pair) float64 { return p.got.CPU }),
+				measure.Each(r.pairs, func(p pair) float64 { return p.whole.CPU })
+		}, 2),
 		measure.NewColumn("÷ Flink with RocksDB", func(r *row) string {
 			for _, f := range results {
 				if f.Mode == flinkMode && f.Row == r.Row {

@@ -114,8 +114,8 @@ func report(results []result) {
 	last := "| geometric mean | |"
 	for i, name := range []string{inGo: "Go", inFlink: "Flink"} {
 		if means := geometricMeans(results, ratios(i)); i != inSQL && means != nil {
-			columns = append(columns,
-				measure.Show(name, seconds(i), 1, 2), measure.Show("SQL / "+name, ratios(i), 1, 2))
+			sides := func(r result) (runs, rival []float64) { return r.seconds[inSQL], r.seconds[i] }
+			columns = append(columns, measure.Show(name, seconds(i), 1, 2), measure.ShowRatio("SQL / "+name, sides, 2))
 			last += " | " + measure.SpreadOf(means).Cell(1, 2) + " |"
 		}
 	}

@@ -76,7 +76,7 @@ func table(all []result) string {
 	measure.Table(&b, []measure.Column[line]{
 		measure.NewColumn("both views", func(l line) string { return l.title }),
 		measure.Show("CPU s", cpu, 1, 1),
-		measure.Show("÷ `REFRESH`", func(l line) []float64 { return measure.Ratios(cpu(l), cpu(lines[0])) }, 1, 1),
+		measure.ShowRatio("÷ `REFRESH`", func(l line) (runs, rival []float64) { return cpu(l), cpu(lines[0]) }, 1),
 		measure.Show("elapsed s", each(func(c cost) float64 { return c.Elapsed }), 1, 1),
 		measure.Show("peak MiB", each(func(c cost) float64 { return c.Peak }), 1.0/(1<<20), 0),
 	}, lines)
