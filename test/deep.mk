@@ -84,6 +84,12 @@ paths.measure := test/measure test/kit/nexmark docs/background/results.md
 deep/measure:
 	$(WITH_SERVERS) $(PART) 'go test -C test/measure $(TEST) ./...' 'go test -C test/measure -tags servers $(TEST) ./...'
 
+PARTS += demos
+about.demos := Run the README's command for each of the six research systems, and check its results
+paths.demos := README.md $(addprefix test/measure/,demo rig governor replica tune balance transfer tiers)
+deep/demos:
+	$(PART) 'go test -C test/measure -tags system $(SLOW) ./demo'
+
 PARTS += kubernetes
 about.kubernetes := Decode the manifests, and replay them with processes as pods; needs root
 paths.kubernetes := docs/deploy docs/operating/kubernetes.md test/system/kubernetes

@@ -31,6 +31,9 @@
 //
 //	go doc -C test/measure ./replica
 //
+// The commands governor, replica, tune, balance and tiers have a flag -demo, and command transfer is a demonstration as
+// a whole. These show the six research systems in about a minute each; see package demo.
+//
 // # Guarantees
 //
 // Each result is written at once, so the results of a survey that fails later are kept.

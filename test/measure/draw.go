@@ -5,9 +5,12 @@ import (
 	"math"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/wcharczuk/go-chart/v2"
 	"github.com/wcharczuk/go-chart/v2/drawing"
+
+	"github.com/flyball-stream/flyball/test/measure/demo"
 )
 
 // Color is the color of a line or a dot. Lines without a color get different colors.
@@ -47,6 +50,21 @@ type Line struct {
 	X, Y  []float64
 	Color Color
 	Width float64
+}
+
+// LineOf returns a line through values that are a step apart. The first is one step after 0.
+func LineOf(name string, color Color, step float64, values []float64) Line {
+	l := Line{Name: name, Y: values, Color: color, Width: 2}
+	for i := range values {
+		l.X = append(l.X, float64(i+1)*step)
+	}
+	return l
+}
+
+// BarOf returns a bar for the median of some values. Its text is their spread, with some digits and a unit.
+func BarOf(label string, values []float64, digits int, unit string) demo.Bar {
+	s := SpreadOf(values)
+	return demo.Bar{Label: label, Value: s.Mid, Text: strings.TrimSpace(s.Cell(1, digits) + " " + unit)}
 }
 
 // Draw writes a picture as SVG. It writes no file if there are no dots and no line with two points.

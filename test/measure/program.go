@@ -12,6 +12,8 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strings"
+
+	"github.com/flyball-stream/flyball/test/measure/demo"
 )
 
 // Trial is one run. Another process gets the trial as JSON and prints the result as JSON.
@@ -32,22 +34,31 @@ type Program[T Trial[R], R any] struct {
 	Digest func([]R) string
 	// Draw writes pictures to a directory. It may be nil.
 	Draw func(dir string, results []R) error
+	// Demo runs the demonstration of the flag -demo. It may be nil.
+	Demo func(context.Context, *demo.Show) error
 
 	out, order string
 	redraw     bool
 }
 
-// Main parses the flags and runs the command, or the single trial of the flag -trial. An interrupt cancels the
-// context. If there is an error, Main prints it and exits with status 1. Define further flags before the call.
+// Main parses the flags and runs the command, the single trial of the flag -trial, or the
+// demonstration. An interrupt cancels the context. If there is an error, Main prints it and exits with status 1.
+// Define further flags before the call.
 func (p *Program[T, R]) Main(command func(context.Context) error) {
 	flag.StringVar(&p.out, "out", filepath.Join("out", p.Name), "directory for the results")
 	flag.StringVar(&p.order, "trial", "", "run one trial, given as JSON, and print its result")
 	flag.BoolVar(&p.redraw, "report", false, "run nothing: report what -out holds already")
+	isDemo := false
+	if p.Demo != nil {
+		flag.BoolVar(&isDemo, "demo", false, "show the mechanism at work for about a minute, instead of measuring")
+	}
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	if p.order != "" {
 		command = func(ctx context.Context) error { return runOrder[T](ctx, p.order, os.Stdout) }
+	} else if isDemo {
+		command = func(ctx context.Context) error { return p.Demo(ctx, demo.New(os.Stdout, os.Stderr, p.out)) }
 	}
 	if err := command(ctx); err != nil {
 		fmt.Fprintln(os.Stderr, "measure:", err)

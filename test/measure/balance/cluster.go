@@ -145,6 +145,19 @@ func (c *cluster) page(ctx context.Context, leader, name string) ([]byte, error)
 	return body, err
 }
 
+// drain ends the input of the job, and waits until the job has processed all that it has read.
+func (c *cluster) drain(ctx context.Context) error {
+	_, err := c.nodes[0].StopJob(ctx, &nodev1.StopJobRequest{Name: "posts", How: nodev1.StopJobRequest_HOW_DRAIN})
+	for err == nil {
+		var job *nodev1.Job
+		if job, err = c.job(ctx); err == nil && job.State != nodev1.Job_STATE_RUNNING {
+			return nil
+		}
+		env.Wait(ctx, lookPeriod)
+	}
+	return fmt.Errorf("drain the job: %w", err)
+}
+
 // close cancels the job, whose backlog may be long, and closes the nodes.
 func (c *cluster) close(ctx context.Context) (err error) {
 	c.client.CloseIdleConnections()

@@ -13,9 +13,10 @@ import (
 
 // A post is a string with a place.
 type post struct {
-	Due   int64 // nanoseconds since 1970
-	Point spatial.Point
-	Text  string
+	Number int64
+	Due    int64 // nanoseconds since 1970
+	Point  spatial.Point
+	Text   string
 }
 
 // A fence is a standing query.
@@ -41,6 +42,7 @@ type workshop struct {
 	trial
 	hotspot hotspot
 	servers map[string]*server // by node
+	roll    *roll              // is filled only in a checked trial
 
 	mu    sync.Mutex
 	began time.Time // of the first post
@@ -57,7 +59,7 @@ func (w *workshop) newPost(i int64, text string) post {
 	if w.Rate > 0 {
 		due = w.began.Add(time.Duration(float64(i) / w.Rate * float64(time.Second)))
 	}
-	return post{Due: due.UnixNano(), Point: w.hotspot(due.Sub(w.began)), Text: text}
+	return post{Number: i, Due: due.UnixNano(), Point: w.hotspot(due.Sub(w.began)), Text: text}
 }
 
 // flow returns the flow as one node builds it.
@@ -87,6 +89,9 @@ func (w *workshop) flow(node string) *dataflow.Flow {
 		areas := spatial.Cover(fences, "areas", space, fence.area, dataflow.Parallelism(1))
 		hits := spatial.Classify(points, "match", areas, func(p post, in []fence) int {
 			w.servers[node].serve(p)
+			if w.IsChecked {
+				w.roll.add(node, p.Number)
+			}
 			return len(in)
 		})
 		dataflow.Filter(hits, "none", func(int) bool { return false })

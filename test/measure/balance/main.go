@@ -37,7 +37,7 @@ func newSurvey() *survey {
 
 func main() {
 	s := newSurvey()
-	p := measure.Program[trial, result]{Name: "balance", Text: tables, Digest: digest}
+	p := measure.Program[trial, result]{Name: "balance", Text: tables, Digest: digest, Demo: s.demonstrate}
 	p.Main(func(ctx context.Context) error {
 		return p.Measure(false, func(keep func(result) error) error { return s.run(ctx, keep) })
 	})

@@ -24,6 +24,7 @@ type trial struct {
 	Goal             time.Duration // of the latency; 0 for none
 	Warmup, Length   time.Duration
 	Data             string // file of the real data
+	IsChecked        bool   // drain the job at the end, and count the posts that it has served
 }
 
 // A result has the measurements of a trial after its warm-up.
@@ -36,6 +37,9 @@ type result struct {
 	Traffic     float64 // bytes a second between the nodes
 	Statistics  float64 // the part of Traffic that is about the workload
 	Accuracy    accuracy
+	// A checked trial also has the posts a second of each node, and a tally of the whole run.
+	Rates map[string]float64 `json:",omitempty"`
+	Tally tally              `json:",omitzero"`
 }
 
 func (t trial) String() string {
@@ -58,7 +62,8 @@ func (t trial) config(log *slog.Logger) actors.Config {
 func (t trial) Try(ctx context.Context) (result, error) { return t.tryOn(ctx, loopback) }
 
 func (t trial) tryOn(ctx context.Context, n network) (r result, err error) {
-	w, all := &workshop{trial: t, servers: map[string]*server{}}, &latency{all: measure.NewLatency()}
+	w := &workshop{trial: t, servers: map[string]*server{}, roll: &roll{byNode: map[string]int64{}}}
+	all := &latency{all: measure.NewLatency()}
 	if w.hotspot, err = newHotspot(t); err != nil {
 		return r, err
 	}
@@ -74,6 +79,10 @@ func (t trial) tryOn(ctx context.Context, n network) (r result, err error) {
 	if err = c.start(ctx, dir, w); err == nil {
 		env.Wait(ctx, t.Warmup)
 		r, err = t.watch(ctx, &c, w, all)
+	}
+	if err == nil && t.IsChecked {
+		err = c.drain(ctx)
+		r.Tally = w.roll.tally()
 	}
 	return r, errors.Join(err, c.close(ctx), os.RemoveAll(dir))
 }
@@ -91,6 +100,7 @@ func (t trial) watch(ctx context.Context, c *cluster, w *workshop, all *latency)
 	j := judge{cluster: c, leader: job.Lead, servers: w.servers}
 	first, err := j.look(ctx)
 	began, traffic, last := time.Now(), c.traffic.Load(), first
+	served := w.roll.served()
 	all.with(measure.Latency.Reset)
 	for err == nil && time.Since(began) < t.Length {
 		env.Wait(ctx, lookPeriod)
@@ -107,6 +117,10 @@ func (t trial) watch(ctx context.Context, c *cluster, w *workshop, all *latency)
 	}
 	if t.Balances {
 		r.Statistics += gossipRate
+	}
+	r.Rates = map[string]float64{}
+	for name, n := range w.roll.served() {
+		r.Rates[name] = float64(n-served[name]) / seconds
 	}
 	all.with(func(l measure.Latency) {
 		r.Throughput, r.Median, r.P99 = float64(l.Rows())/seconds, l.Quantile(50), l.Quantile(99)

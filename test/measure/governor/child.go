@@ -95,6 +95,8 @@ func (r *running) load() (err error) {
 	}
 	if r.Section == soak {
 		r.player.For = r.For
+	} else if r.IsChecked {
+		r.player.For = r.Warm + r.For + 2*period
 	}
 	r.sink = newProbe(r.player, r.op.Whole)
 	r.sink.stalls.every, r.sink.stalls.length = r.StallEvery, r.Stall
@@ -105,6 +107,9 @@ func (r *running) load() (err error) {
 func (r *running) watch(ctx context.Context) error {
 	w, whole := newWatch(r), false
 	err := measure.Watch(ctx, period, r.job.Run, func(at time.Duration) bool {
+		if whole {
+			return false // a checked trial runs to the end of its input
+		}
 		if !w.warm && at >= r.Warm {
 			w.begin()
 			return false
@@ -113,13 +118,13 @@ func (r *running) watch(ctx context.Context) error {
 		if whole = r.isOver(at); whole {
 			w.finish()
 		}
-		return whole
+		return whole && !r.IsChecked
 	})
 	if whole {
 		return err
 	}
 	w.finish()
-	if err == nil && r.Section != soak {
+	if err == nil && r.Section != soak && !r.IsChecked {
 		err = fmt.Errorf("the flow ended before its time: %v", r.trial)
 	}
 	return err
@@ -142,7 +147,7 @@ func (r *running) sumUp() {
 		r.Shifts = r.shifts.whole(r.heard.before, r.heard.batches, r.Leave)
 	}
 	r.Rows, _ = r.sink.counts()
-	if r.Section == soak {
+	if r.Section == soak || r.IsChecked {
 		r.Lost = r.missing()
 	}
 }

@@ -18,7 +18,7 @@ func main() {
 	var o options
 	s.flags()
 	o.flags()
-	p := measure.Program[trial, result]{Name: "governor", Text: tables, Draw: draw}
+	p := measure.Program[trial, result]{Name: "governor", Text: tables, Draw: draw, Demo: demonstrate}
 	p.Main(func(ctx context.Context) error {
 		if o.quick {
 			given := map[string]bool{}

@@ -98,6 +98,8 @@ type trial struct {
 	// Stall is the time for which the sink stops every StallEvery.
 	Stall, StallEvery time.Duration
 	Inputs            operators.Inputs
+	// IsChecked lets the input end after the measurement, so that the rows can be compared with it.
+	IsChecked bool
 }
 
 // result has the measurements of a trial. Times are in milliseconds, sizes in bytes.

@@ -12,20 +12,16 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
-	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/file"
 	"github.com/flyball-stream/flyball/dataflow/gen"
 	"github.com/flyball-stream/flyball/test/measure"
+	"github.com/flyball-stream/flyball/test/measure/rig"
 )
-
-// flowVariable is set in the environment of the processes that are the flow's program.
-const flowVariable = "MEASURE_IDLE_FLOW"
 
 type params struct {
 	Out   string
@@ -39,13 +35,9 @@ var count = dataflow.Define("count", dataflow.ExactlyOnce, func(g *dataflow.Grap
 })
 
 func main() {
-	if os.Getenv(flowVariable) != "" {
-		cluster.Main(count)
-		return
-	}
+	rig.Main(count)
 	var t trial
 	flag.IntVar(&t.Jobs, "jobs", 200, "jobs on the three nodes")
-	flag.IntVar(&t.Port, "port", 22100, "the first of three ports on loopback")
 	flag.DurationVar(&t.Settle, "settle", 30*time.Second, "time from the last submission to the measurement")
 	flag.DurationVar(&t.Window, "window", 30*time.Second, "length of the measurement")
 	p := measure.Program[trial, result]{Name: "idle", Text: table}

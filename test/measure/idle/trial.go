@@ -4,24 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/prometheus/procfs"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/test/measure/rig"
 )
 
 // A trial runs jobs on three nodes, or one flow alone.
 type trial struct {
 	Jobs           int           // 0 for the flow alone
 	Every          time.Duration // between two records of a job; 0 for none after the first
-	Port           int
 	Settle, Window time.Duration
 }
 
@@ -43,45 +39,46 @@ func (t trial) String() string {
 
 // Try implements [measure.Trial].
 func (t trial) Try(ctx context.Context) (r result, err error) {
-	b := &bench{}
-	if b.dir, err = os.MkdirTemp("", "idle"); err != nil {
+	b, err := rig.New("")
+	if err != nil {
 		return r, err
 	}
-	defer b.close()
+	defer b.Close()
 	var empty usage
+	var nodes []string
 	if t.Jobs == 0 {
-		err = b.start(ctx, "run", "-state", "state", "-out", "out/0/counts")
-	} else if err = b.startNodes(ctx, t.Port); err == nil {
-		empty, err = b.usage()
+		_, err = b.Start(ctx, "run", "-state", "state", "-out", "out/0/counts")
+	} else if nodes, err = b.StartNodes(ctx, []string{"a", "b", "c"}); err == nil {
+		empty, err = readUsage(b)
 	}
 	if err == nil {
-		err = t.submit(ctx, b)
+		err = t.submit(ctx, b, nodes)
 	}
 	if err != nil {
 		return r, err
 	}
 
 	env.Wait(ctx, t.Settle)
-	from, err := b.usage()
+	from, err := readUsage(b)
 	if err != nil {
 		return r, err
 	}
 	env.Wait(ctx, t.Window)
-	to, err := b.usage()
+	to, err := readUsage(b)
 	jobs := max(1, t.Jobs)
 	cpus := (to.cpu - from.cpu).Seconds() / to.at.Sub(from.at).Seconds()
 	r = result{t, cpus, float64(to.peak-empty.peak) / float64(jobs)}
-	return r, errors.Join(err, ctx.Err(), b.checkOutput(jobs))
+	return r, errors.Join(err, ctx.Err(), checkOutput(b, jobs))
 }
 
 // submit submits the jobs, through all three nodes.
-func (t trial) submit(ctx context.Context, b *bench) error {
-	errs := make([]error, 3)
+func (t trial) submit(ctx context.Context, b *rig.Rig, nodes []string) error {
+	errs := make([]error, len(nodes))
 	var lanes sync.WaitGroup
 	for lane := range errs {
 		lanes.Go(func() {
 			for i := lane; i < t.Jobs && errs[lane] == nil; i += len(errs) {
-				errs[lane] = b.run(ctx, "submit", "-detach", "-to", address(t.Port+lane), "-name", fmt.Sprint("job", i),
+				_, errs[lane] = b.Run(ctx, "submit", "-detach", "-to", nodes[lane], "-name", fmt.Sprint("job", i),
 					"count", "-out", fmt.Sprintf("out/%d/counts", i), "-every", t.Every.String())
 			}
 		})
@@ -90,74 +87,14 @@ func (t trial) submit(ctx context.Context, b *bench) error {
 	return errors.Join(errs...)
 }
 
-func address(port int) string { return fmt.Sprint("127.0.0.1:", port) }
-
-// A bench has the directory and the processes of a trial.
-type bench struct {
-	dir       string
-	processes []*exec.Cmd
-}
-
-func (b *bench) command(ctx context.Context, args ...string) *exec.Cmd {
-	c := exec.CommandContext(ctx, "/proc/self/exe", args...)
-	c.Dir, c.Env = b.dir, append(os.Environ(), flowVariable+"=1")
-	return c
-}
-
-func (b *bench) run(ctx context.Context, args ...string) error {
-	if out, err := b.command(ctx, args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("%q: %w: %s", args, err, out)
-	}
-	return nil
-}
-
-func (b *bench) start(ctx context.Context, args ...string) error {
-	c := b.command(ctx, args...)
-	err := c.Start()
-	if err == nil {
-		b.processes = append(b.processes, c)
-	}
-	return err
-}
-
-// startNodes starts three nodes, and waits until the first is ready.
-func (b *bench) startNodes(ctx context.Context, port int) error {
-	all := []string{address(port), address(port + 1), address(port + 2)}
-	for i, at := range all {
-		name := fmt.Sprint("node", i)
-		if err := b.start(ctx, "node", "-name", name, "-data", name, "-listen", at, "-join", strings.Join(all, ","),
-			"-server", "-bootstrap-expect", "3"); err != nil {
-			return err
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+all[0]+"/readyz", nil)
-	for ; err == nil; err = ctx.Err() {
-		if a, err := http.DefaultClient.Do(q); err == nil && a.Body.Close() == nil && a.StatusCode == http.StatusOK {
-			return nil
-		}
-		env.Wait(ctx, 200*time.Millisecond)
-	}
-	return fmt.Errorf("wait for the nodes at %s: %w; try another -port", all, err)
-}
-
 // checkOutput returns an error unless all jobs have committed their first record. A job that fails is cheap, too.
-func (b *bench) checkOutput(jobs int) error {
+func checkOutput(b *rig.Rig, jobs int) error {
 	for i := range jobs {
-		if files, _ := filepath.Glob(filepath.Join(b.dir, "out", fmt.Sprint(i), "counts*")); len(files) == 0 {
+		if files, _ := filepath.Glob(filepath.Join(b.Dir, "out", fmt.Sprint(i), "counts*")); len(files) == 0 {
 			return fmt.Errorf("job %d has no output; raise -settle", i)
 		}
 	}
 	return nil
-}
-
-func (b *bench) close() {
-	for _, c := range b.processes {
-		_ = c.Process.Kill()
-		_ = c.Wait()
-	}
-	_ = os.RemoveAll(b.dir)
 }
 
 // A usage is a reading of the processes.
@@ -167,9 +104,9 @@ type usage struct {
 	peak uint64        // resident bytes of the largest
 }
 
-func (b *bench) usage() (usage, error) {
+func readUsage(b *rig.Rig) (usage, error) {
 	u := usage{at: time.Now()}
-	for _, c := range b.processes {
+	for _, c := range b.Processes {
 		threads, err := procfs.AllThreads(c.Process.Pid)
 		if err != nil {
 			return u, err

@@ -85,8 +85,8 @@ func (t trial) copy(log []byte, to target) (r result, err error) {
 	}, nil
 }
 
-// file is a file on this disk or on the disk of the backup.
-type file interface {
+// logFile is a file on this disk or on the disk of the backup.
+type logFile interface {
 	// WriteAt may return before the bytes are written. They must not change until Sync has returned.
 	io.WriterAt
 	Sync() error
@@ -95,7 +95,7 @@ type file interface {
 
 // inBlocks writes a log to a file in blocks.
 type inBlocks struct {
-	file
+	logFile
 	block int64
 }
 

@@ -8,12 +8,16 @@ import (
 	"os"
 
 	"github.com/flyball-stream/flyball/test/measure"
+	"github.com/flyball-stream/flyball/test/measure/demo"
+	"github.com/flyball-stream/flyball/test/measure/rig"
 )
 
 func main() {
+	rig.Main(balances)
 	dir := flag.String("dir", "out", "directory on the disk to measure, for temporary files")
 	size := flag.Int64("size", 1000, "MB of state in the runs; the calibration has a tenth")
 	p := measure.Program[trial, result]{Name: "tiers", Text: report}
+	p.Demo = func(ctx context.Context, s *demo.Show) error { return demonstrate(ctx, s, *dir) }
 	p.Main(func(ctx context.Context) error {
 		if *size < 20 {
 			return errors.New("-size must be 20 or more")

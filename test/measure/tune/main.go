@@ -58,7 +58,7 @@ func main() {
 	length := flag.Duration("for", 20*time.Minute, "length of the section noise")
 	onlyTuner := flag.Bool("tuner", false, "simulate no other method")
 
-	p := measure.Program[trial, result]{Name: "tune", Text: tables, Digest: digest, Draw: draw}
+	p := measure.Program[trial, result]{Name: "tune", Text: tables, Digest: digest, Draw: draw, Demo: demonstrate}
 	p.Main(func(ctx context.Context) error {
 		if *section == noise {
 			return measureNoise(ctx, *length, os.Stderr)
