@@ -11,6 +11,8 @@
 //	echo error > trouble    the warehouse fails
 //	rm trouble
 //
+// The flow has a latency goal. With a slow sink or step, the console shows how the governor limits intake for it.
+//
 // The flags -hot and -late change the orders. With -state, the flow resumes and keeps its history.
 //
 // # Guarantees

@@ -32,7 +32,7 @@ type Delivery struct {
 	Points            int64
 }
 
-// Shop is the flow.
+// Shop is the flow. Its goal is the default of the flag -latency.
 var Shop = dataflow.Define("shop", dataflow.ExactlyOnce, func(g *dataflow.Graph, p Params) {
 	trouble := &trouble{file: p.Trouble}
 	read := dataflow.Read(g, "orders", tills(p), dataflow.EventTime(orderedAt, time.Second))
@@ -46,7 +46,7 @@ var Shop = dataflow.Define("shop", dataflow.ExactlyOnce, func(g *dataflow.Graph,
 	byProduct := dataflow.KeyBy(orders, "by-product", func(o Order) string { return o.Product })
 	sales := dataflow.Aggregate(dataflow.Window(byProduct, window.Tumbling(10*time.Second)), "sales", agg.Sum(cents))
 	dataflow.Write(sales, "reports", service[dataflow.Pane[string, int64]]{})
-})
+}).WithGoals(dataflow.Goals{Latency: 500 * time.Millisecond})
 
 func orderedAt(o Order) time.Time { return o.At }
 func cents(o Order) int64         { return o.Cents }
