@@ -11,6 +11,7 @@ import (
 	"hash"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/transfer/internal/manifest"
 )
 
 // A piece is a chunk that the store must write.
@@ -30,6 +31,10 @@ type piece struct {
 	IsLate bool
 	// Outdated holds the versions whose chunks are no longer needed.
 	Outdated []versionID
+	// Final is the version under which a whole file is stored, if that is not the one of its hidden file.
+	Final uint64
+	// IsReleased says that the piece has no data, and stands for a marker that [Files] has held.
+	IsReleased bool
 }
 
 // String identifies the version in messages about refused files.
@@ -66,6 +71,9 @@ type progress struct {
 	// FileHash and Size are known when the last chunk has been received.
 	FileHash []byte
 	Size     int64
+	// Count and Sent are set if the chunks say when they were sent.
+	Count int
+	Sent  span
 }
 
 // An assembler tracks the chunks of files and decides when a file is complete. It passes the data
@@ -73,25 +81,32 @@ type progress struct {
 type assembler struct {
 	complete dataflow.Value[versionID]              // latest version that was complete or refused
 	open     dataflow.MapState[versionID, progress] // unfinished versions
+	sent     dataflow.Value[span]                   // of the complete version
 	running  hash.Hash                              // scratch memory of the method hash
+
+	whenWhole func(*dataflow.Context[string, piece], *Chunk) error // may be nil
 }
 
 func newAssembler() *assembler {
 	return &assembler{
 		complete: dataflow.NewValue[versionID]("complete"),
 		open:     dataflow.NewMapState[versionID, progress]("open"),
+		sent:     dataflow.NewValue[span]("sent"),
 		running:  sha256.New(),
 	}
 }
 
 // Process passes a chunk on unless it came before or belongs to an outdated version.
 func (a *assembler) Process(c *dataflow.Context[string, piece], k Chunk) error {
-	id := versionOf(&k)
 	complete, found, err := a.complete.Lookup(c)
 	if err != nil {
 		return err
 	}
-	if found && (id.Version < complete.Version || id == complete) {
+	id, isNeedless, err := a.identify(c, &k, complete)
+	if err != nil {
+		return err
+	}
+	if found && isNeedless {
 		c.Count("chunks repeated", 1)
 		if id != complete && k.Index == k.Count-1 {
 			c.Emit(piece{Chunk: Chunk{Path: k.Path, Version: k.Version}, IsLate: true})
@@ -106,11 +121,14 @@ func (a *assembler) Process(c *dataflow.Context[string, piece], k Chunk) error {
 	if k.Withdraws() {
 		return a.withdraw(c, k, p)
 	}
-	if p.has(k.Index) {
+	if p.has(slotOf(&k)) {
 		c.Count("chunks repeated", 1)
 		return nil
 	}
 
+	if sent := spanOf(&k); sent.isKnown() {
+		p.Count, p.Sent, k.Version = k.Count, p.Sent.join(sent), id.Version
+	}
 	out := piece{Chunk: k, IsFirst: !isOpen, IsNew: !found}
 	err = checkChunk(&k)
 	if err == nil {
@@ -118,9 +136,9 @@ func (a *assembler) Process(c *dataflow.Context[string, piece], k Chunk) error {
 	}
 	if err != nil {
 		out.Refused = err.Error()
-		return a.endVersion(c, id, out)
+		return a.endVersion(c, id, p.Sent, complete, out)
 	}
-	if p.Received < k.Count {
+	if p.Received < k.Count+k.ManifestParts {
 		c.Emit(out)
 		return a.open.Put(c, id, p)
 	}
@@ -129,7 +147,18 @@ func (a *assembler) Process(c *dataflow.Context[string, piece], k Chunk) error {
 	if p.Running == nil {
 		out.Expected = p.FileHash
 	}
-	return a.endVersion(c, id, out)
+	if a.whenWhole != nil {
+		err = a.whenWhole(c, &out.Chunk)
+	}
+	return errors.Join(err, a.endVersion(c, id, p.Sent, complete, out))
+}
+
+// slotOf returns the number of a chunk in the progress of its version. The parts of a manifest follow the file's chunks.
+func slotOf(k *Chunk) int {
+	if i, ok := k.part(); ok {
+		return k.Count + i
+	}
+	return k.Index
 }
 
 // withdraw gives up a version that the sender will not finish. The version stays in the state as
@@ -148,9 +177,16 @@ func (a *assembler) withdraw(c *dataflow.Context[string, piece], k Chunk, p prog
 // endVersion emits the last piece of a version, which is complete or refused. Process will ignore
 // further chunks of the version. endVersion also gives up unfinished earlier versions. They were
 // not given up when this version began, because it might never have been completed.
-func (a *assembler) endVersion(c *dataflow.Context[string, piece], id versionID, last piece) (err error) {
+func (a *assembler) endVersion(
+	c *dataflow.Context[string, piece], id versionID, sent span, before versionID, last piece,
+) (err error) {
+	final := id
+	if sent.isKnown() {
+		final.Version = max(id.Version, before.Version+1)
+	}
 	for other, p := range a.open.All(c) {
-		if other.Version < id.Version {
+		if other != id && precedes(other, p.Sent, id, sent) {
+			final.Version = max(final.Version, other.Version)
 			last.Outdated = append(last.Outdated, other)
 			c.Count("versions given up", min(p.Received, 1)) // a withdrawn one has been counted
 		}
@@ -159,13 +195,20 @@ func (a *assembler) endVersion(c *dataflow.Context[string, piece], id versionID,
 		err = errors.Join(err, a.open.Delete(c, other))
 	}
 
+	if final != id {
+		last.Final = final.Version
+	}
 	c.Emit(last)
-	return errors.Join(err, a.open.Delete(c, id), a.complete.Set(c, id))
+	return errors.Join(err, a.open.Delete(c, id), a.setComplete(c, final, sent))
 }
 
 // add adds a chunk to the progress of its version. It returns an error if the chunk is damaged.
 func (a *assembler) add(p *progress, k *Chunk) error {
 	p.Received++
+	if _, ok := k.part(); ok {
+		p.Later = setBit(p.Later, slotOf(k))
+		return nil
+	}
 	if k.Index == k.Count-1 {
 		p.Size, p.FileHash = k.Offset+int64(len(k.Data)), k.Hash
 		if len(k.FileHash) > 0 {
@@ -227,10 +270,36 @@ func setBit(bits []byte, i int) []byte {
 // maxChunks limits the chunks of a file, so that a damaged chunk cannot claim much state.
 const maxChunks = 1 << 30
 
+// maxParts does the same for the parts of a manifest.
+const maxParts = 1 << 20
+
+// checkPart returns an error if a part of a manifest is invalid.
+func checkPart(k *Chunk) error {
+	i, _ := k.part()
+	if i >= k.ManifestParts || k.Count < 1 || k.Count > maxChunks || k.Offset != int64(i)*manifest.PartSize ||
+		len(k.Data) > manifest.PartSize || i < k.ManifestParts-1 && len(k.Data) < manifest.PartSize {
+		return fmt.Errorf("part %d of %d with %d bytes from byte %d cannot belong to a manifest", i+1, k.ManifestParts,
+			len(k.Data), k.Offset)
+	}
+	if sum := sha256.Sum256(k.Data); !bytes.Equal(sum[:], k.Hash) {
+		return fmt.Errorf("part %d of %d of the manifest has changed since it was sent", i+1, k.ManifestParts)
+	}
+	if err := manifest.Read(bytes.NewReader(k.Data), func(manifest.Entry) {}); err != nil {
+		return fmt.Errorf("part %d of %d of the manifest: %w", i+1, k.ManifestParts, err)
+	}
+	return nil
+}
+
 // checkChunk returns an error if a chunk is invalid or its file cannot be stored.
 func checkChunk(k *Chunk) error {
 	if err := checkPath(k.Path); err != nil {
 		return err
+	}
+	if k.ManifestParts < 0 || k.ManifestParts > maxParts || k.ManifestParts > 0 && len(k.FileHash) > 0 {
+		return fmt.Errorf("the file cannot have a manifest of %d parts", k.ManifestParts)
+	}
+	if _, ok := k.part(); ok {
+		return checkPart(k)
 	}
 	isLast := k.Index == k.Count-1
 	end := k.Offset + int64(len(k.Data))

@@ -35,12 +35,30 @@ type Chunk struct {
 	// Topics do not have it.
 	SHA256 []byte `json:"-"`
 
+	// Sent is the time at which a chunk of OpenMSIStream was written to its topic, or zero. Of two contents, receivers
+	// keep the one that was sent later, and raise its Version if that is not the greater one.
+	Sent time.Time `json:"-"`
+
+	// ManifestParts is 0, except in the chunks of a marker; see [Markers]. A marker has this number of further chunks,
+	// with the indexes -2, -3 and so on. Their Data and Offset are not of the file but of its manifest, which lists the
+	// files that the marker waits for, and their Hash is the SHA-256 hash of Data.
+	ManifestParts int `json:"manifestParts,omitempty"`
+
 	Data []byte `json:"-"`
 }
 
 // withdrawal is the index of a chunk that withdraws its version. Receivers of releases that do not
 // know it take it for a repeated chunk.
 const withdrawal = -1
+
+// firstPart is the index of the first part of a manifest. Later parts count down. Receivers of releases that do not
+// know them take them for repeated chunks.
+const firstPart = -2
+
+// part returns the number of the chunk among the parts of its manifest, and whether it is one.
+func (k Chunk) part() (i int, ok bool) {
+	return firstPart - k.Index, k.Index <= firstPart && k.ManifestParts > 0
+}
 
 // Withdraws reports whether the chunk is no part of a file, but says that the rest of its version
 // will not come; see [Withdraw]. Such a chunk has the Index -1 and no data.
@@ -50,6 +68,9 @@ func (k Chunk) Withdraws() bool { return k.Index == withdrawal }
 func (k Chunk) String() string {
 	if k.Withdraws() {
 		return fmt.Sprintf("withdrawal of file %q, version %d", k.Path, k.Version)
+	}
+	if i, ok := k.part(); ok {
+		return fmt.Sprintf("part %d of %d of the manifest of file %q, version %d", i+1, k.ManifestParts, k.Path, k.Version)
 	}
 	return fmt.Sprintf("chunk %d of %d of file %q, version %d", k.Index+1, k.Count, k.Path, k.Version)
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/flyball-stream/flyball/dataflow/durable"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // Suffixes of marks, which are empty files in the hidden directory. They keep what a commit has found
@@ -23,45 +24,92 @@ const (
 	guardMark = ".guarded"
 )
 
-// Commit moves the files of a token to their paths, or removes them if they were only for the
-// following steps. If it is called again, the hidden files are gone, and it moves nothing.
-func (s *store) Commit(ctx context.Context, b []byte) error {
-	var t token
-	if err := json.Unmarshal(b, &t); err != nil {
-		return fmt.Errorf("commit: token: %w", err)
-	}
-	if s.shows {
-		if err := s.showAll(ctx, t); err != nil {
-			return err
-		}
-	}
+// Commit is CommitAll for one token.
+func (s *store) Commit(ctx context.Context, token []byte) error {
+	return s.CommitAll(ctx, 0, []operator.Output{{Tokens: [][]byte{token}}})
+}
 
-	for _, f := range t.Whole {
-		t.Discarded = append(t.Discarded, f.Name)
-	}
-	for _, name := range t.Discarded {
-		if err := removeFile(filepath.Join(s.hidden, name)); err != nil {
-			return s.describeError("remove an unfinished file", name, err)
+// CommitAll moves the files of a checkpoint to their paths, or removes them if they were only for the
+// following steps. If it is called again, the hidden files are gone, and it moves nothing.
+func (s *store) CommitAll(ctx context.Context, _ uint64, outputs []operator.Output) error {
+	var all token
+	for _, b := range outputs[0].Tokens {
+		var t token
+		if err := json.Unmarshal(b, &t); err != nil {
+			return fmt.Errorf("commit: token: %w", err)
 		}
+		all.join(t)
+	}
+	switch {
+	case exists(s.hidden):
+		return s.commit(ctx, all)
+	case s.shows:
+		return s.checkStored(all) // if that passes, the flow has ended, and all was committed
 	}
 	return nil
 }
 
-// showAll moves the whole files of a token to their paths, and reports those that are stored.
-func (s *store) showAll(ctx context.Context, t token) error {
-	if !exists(s.hidden) {
-		return s.checkStored(t) // if that passes, the flow has ended, and all was committed
+// commit stores the files of a token, and then the markers that wait for nothing else.
+func (s *store) commit(ctx context.Context, t token) (err error) {
+	b, err := s.loadBacklog()
+	if err != nil {
+		return err
 	}
+	defer func() {
+		if err != nil {
+			s.backlog = nil // it may be ahead of the directory
+		}
+	}()
 	for _, hash := range t.Guarded {
-		if err := setMark(filepath.Join(s.hidden, hash+guardMark)); err != nil {
+		if err := setMark(s.hiddenPath(hash + guardMark)); err != nil {
 			return s.describeError("note a refused file", "", err)
 		}
 	}
+	if err := s.track(b, t); err != nil {
+		return err
+	}
 
+	var files []wholeFile
+	for _, w := range t.Whole {
+		if w.IsMarker {
+			s.hold(b, w)
+		} else {
+			files = append(files, w)
+		}
+	}
+	if err := s.showAll(ctx, b, files); err != nil {
+		return err
+	}
+	if err := s.release(ctx, b); err != nil {
+		return err
+	}
+
+	for _, w := range files {
+		b.obsolete = append(b.obsolete, w.Name)
+	}
+	for _, name := range t.Discarded {
+		b.obsolete = append(b.obsolete, name, name+manifestSuffix)
+	}
+	if err := s.save(ctx, b); err != nil {
+		return err
+	}
+	return s.report(ctx, b)
+}
+
+// showAll moves whole files to their paths, and records and reports those that are stored. For [Files] it only records
+// them.
+func (s *store) showAll(ctx context.Context, b *backlog, files []wholeFile) error {
+	if len(files) == 0 {
+		return nil
+	}
 	var stored []File
 	dirs, spellings := map[string]bool{}, spellings{}
-	for _, w := range t.Whole {
+	for _, w := range files {
 		f := File{Path: string(w.Path), Version: w.Version, Size: w.Size, Modified: w.Modified, Hash: w.Hash}
+		if !s.shows {
+			stored = append(stored, f)
+			continue
+		}
 		f.Location = s.pathOf(f.Path)
 		isStored, err := s.show(ctx, w, f, spellings)
 		if err != nil {
@@ -69,6 +117,8 @@ func (s *store) showAll(ctx context.Context, t token) error {
 		}
 		if isStored {
 			dirs[filepath.Dir(f.Location)] = true
+		} else {
+			b.refuse(hiddenFile{w.Name, w.Path, w.Version, w.Size})
 		}
 		if isStored && f.Hash != nil {
 			stored = append(stored, f)
@@ -81,7 +131,10 @@ func (s *store) showAll(ctx context.Context, t token) error {
 	}
 
 	// Hidden files also seem to be gone if the volume has vanished meanwhile.
-	if err := s.checkMounted(); err != nil || s.whenStored == nil || len(stored) == 0 {
+	if err := s.checkMounted(); err != nil {
+		return err
+	}
+	if err := s.noteStored(ctx, b, stored); err != nil || s.whenStored == nil || len(stored) == 0 {
 		return err
 	}
 	return s.whenStored(ctx, stored)

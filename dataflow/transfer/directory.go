@@ -166,5 +166,5 @@ func UntilEnd() dataflow.ReadOption[Chunk] {
 // of the whole file. Each file is read twice, because its first chunk already has the hash of the
 // whole file.
 func HashFirst() dataflow.ReadOption[Chunk] {
-	return option("HashFirst", func(s *directory) error { s.hashFirst = true; return nil })
+	return option("HashFirst", func(s *directory) error { s.hashFirst = true; return s.checkMarkers() })
 }

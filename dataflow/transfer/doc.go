@@ -9,6 +9,9 @@
 // Receivers drop chunks that come twice, so the way between the ends needs to deliver each chunk only
 // at least once.
 //
+// Files arrive in any order. With the option [Markers], a file such as CopyComplete.txt arrives after the others below
+// its directory. [WhenPending] lists the markers that wait, and the files that lack chunks.
+//
 // # Changing files
 //
 // A file has changed if its size or time of change differs. If only its inode or attributes differ, it is read, and

@@ -27,6 +27,7 @@ type position struct {
 	// Version is the version after Done that has been sent in part, or 0.
 	Version uint64 `json:"version,omitempty"`
 	Chunks  int    `json:"chunks,omitempty"` // number of chunks that were sent
+	Parts   int    `json:"parts,omitempty"`  // number of parts of the manifest that were sent, before the chunks
 	// Identity identifies the file as it was when its first chunk was read; see [scan.File].
 	Identity uint64 `json:"identity,omitempty"`
 	// Hash is the state of the SHA-256 hash after the chunks or, with [HashFirst], the hash of the
@@ -62,6 +63,8 @@ type sender struct {
 	file    *scan.File    // nil if no version is being sent
 	hash    hash.Hash     // hash of the chunks that were sent; not used with hashFirst
 	gaveUp  bool          // a version was given up since the journal was committed
+
+	manifest openManifest
 }
 
 // Read appends chunks until the batch is full or no more versions are known.
@@ -207,6 +210,9 @@ func (s *sender) open(ctx context.Context) error {
 	if err == nil {
 		_, err = f.Seek(int64(s.at.Chunks)*s.entry.ChunkSize, io.SeekStart)
 	}
+	if err == nil {
+		s.manifest, err = s.openManifest()
+	}
 	if err != nil {
 		return errors.Join(err, f.Close())
 	}
@@ -247,9 +253,12 @@ func (s *sender) hashWhole(ctx context.Context, f io.Reader) error {
 // readChunk reads the next chunk of the open version. Before it returns the last chunk, it checks
 // that the file has not changed since the first chunk was read, even if that was before a restart.
 func (s *sender) readChunk() (c Chunk, err error) {
+	if s.at.Parts < s.manifest.parts {
+		return s.readPart()
+	}
 	e := s.entry
 	c = emptyChunk(e, s.at.Chunks)
-	c.Offset = int64(c.Index) * e.ChunkSize
+	c.Offset, c.ManifestParts = int64(c.Index)*e.ChunkSize, s.manifest.parts
 	c.Data = make([]byte, min(e.ChunkSize, e.Size-c.Offset))
 	if _, err := io.ReadFull(s.file, c.Data); err != nil {
 		return c, err
@@ -323,7 +332,7 @@ func (s *sender) giveUp(in *operator.Intake[Chunk], err error) {
 // Offset returns the position after the latest chunk.
 func (s *sender) Offset() []byte {
 	at := s.at
-	if at.Chunks == 0 {
+	if at.Chunks == 0 && at.Parts == 0 {
 		at = position{Done: at.Done}
 	} else if s.file != nil && !s.source.hashFirst {
 		at.Hash, _ = s.hash.(encoding.BinaryMarshaler).MarshalBinary() // never fails
@@ -337,5 +346,9 @@ func (s *sender) Close() error {
 	if s.file == nil {
 		return nil
 	}
+	if s.manifest.file != nil {
+		_ = s.manifest.file.Close() // nothing was written
+	}
+	s.manifest = openManifest{}
 	return s.file.Close()
 }

@@ -72,8 +72,9 @@ func (d *directory) Committed(_ context.Context, _ uint64, positions []operator.
 		return nil // no reader is open yet
 	}
 	_ = s.Journal.Commit() // stores the digests of the files that were sent; the readers get its error
+	err := removeSentManifests(s.Manifests, positions)
 	if !d.attempt.idle.match(positions) {
-		return nil
+		return err
 	}
 	if problems := s.LatestProblems(); problems.Count > 0 && d.whenUnsent != nil {
 		d.whenUnsent(problems.Count, problems.Errors())
@@ -81,5 +82,5 @@ func (d *directory) Committed(_ context.Context, _ uint64, positions []operator.
 	if d.whenSent != nil {
 		d.whenSent()
 	}
-	return nil
+	return err
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/journal"
+	"github.com/flyball-stream/flyball/dataflow/transfer/internal/manifest"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/names"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/scan"
 )
@@ -189,6 +190,9 @@ func (d *directory) scan(ctx context.Context, path string, site operator.Site) (
 	}
 	cfg := d.cfg
 	cfg.Resend, cfg.Resent = resend, func() { d.resending.isDone.Store(true) }
+	if cfg.Manifests, err = manifest.OpenStore(filepath.Join(filepath.Dir(path), "manifests")); err != nil {
+		return nil, err
+	}
 
 	watch := d.newWatch()
 	j, err := journal.Open(path, max(d.after, replaced), watch.Now())
@@ -302,7 +306,7 @@ func (d *directory) Open(
 
 // Select passes on the chunks of some files, so that a receiver need not store all files of a
 // topic. It drops files that match a pattern in exclude. If include has patterns, it also drops
-// files that match none of them. See [Include] for the patterns.
+// files that match none of them. See [Include] for the patterns. Markers do not wait for dropped files.
 func Select(
 	chunks dataflow.Stream[Chunk], name string, include, exclude []string, opts ...dataflow.Option,
 ) dataflow.Stream[Chunk] {
@@ -310,7 +314,12 @@ func Select(
 	if err != nil {
 		chunks.Graph().Fail(name, err)
 	}
-	return dataflow.Filter(chunks, name, func(k Chunk) bool { return selects(k.Path) }, opts...)
+	return dataflow.FilterMap(chunks, name, func(k Chunk) (Chunk, bool) {
+		if _, ok := k.part(); ok {
+			k.selectPart(selects)
+		}
+		return k, selects(k.Path)
+	}, opts...)
 }
 
 // Selection returns a function that reports whether [Select] passes on the file with a path.

@@ -22,14 +22,18 @@ type store struct {
 	step, dir string
 	// shows is true for [WriteDirectory]: a commit moves whole files to their paths below dir. It
 	// is false for [Files]: the following steps read the hidden files, and a commit removes them.
-	shows      bool
-	replaces   bool                                // see [Replace]
-	whenStored func(context.Context, []File) error // may be nil
+	shows       bool
+	replaces    bool                                   // see [Replace]
+	whenStored  func(context.Context, []File) error    // may be nil
+	whenPending func(context.Context, []Pending) error // may be nil
 
 	site   operator.Site
 	outage *remote.Outage
 	hidden string // directory of the hidden files of this step
 	claim  string // file in the state directory that says that hidden exists; see checkMounted
+
+	backlog *backlog // nil until the attempt needs it; only the leader's host does
+	counts  *pendingCounts
 }
 
 var _ interface {
@@ -37,6 +41,7 @@ var _ interface {
 	operator.Checker
 	operator.Describer
 	operator.Forgetter
+	operator.GroupCommitter
 	operator.Keeper
 	operator.ResourceWriter
 	operator.Starter
@@ -46,6 +51,12 @@ var _ interface {
 func (s *store) Start(_ context.Context, site operator.Site) error {
 	s.site, s.outage = site, remote.NewOutageFor(site.WaitFor)
 	s.hidden = filepath.Join(s.dir, hiddenDir, site.State+"-"+nameOf(site.Step))
+	counts := &pendingCounts{}
+	s.backlog, s.counts = nil, counts
+	if site.Gauge != nil {
+		site.Gauge("versions incomplete", func() float64 { return float64(counts.incomplete.Load()) })
+		site.Gauge("markers held", func() float64 { return float64(counts.held.Load()) })
+	}
 	own, err := site.Dir()
 	if err != nil {
 		return err
@@ -62,7 +73,7 @@ func (s *store) Check(ctx context.Context, t operator.Trial) error {
 	if t.IsRepeated || t.Dir == nil {
 		return nil
 	}
-	trial := *s
+	trial := store{step: s.step, dir: s.dir, shows: s.shows}
 	if err := trial.Start(ctx, t.Site()); err != nil {
 		return err
 	}
@@ -117,8 +128,9 @@ func (s *store) Resource() string {
 
 // Recover makes the directory of the hidden files. If the flow resumes from a checkpoint, the files
 // of the last attempt stay, because the source does not send their first chunks again.
-func (s *store) Recover(_ context.Context, r operator.Recovery) error {
+func (s *store) Recover(ctx context.Context, r operator.Recovery) error {
 	if r.Restored == 0 {
+		s.backlog = nil
 		if err := os.RemoveAll(s.hidden); err != nil {
 			return s.describeError("remove the unfinished files of an earlier run", "", err)
 		}
@@ -126,7 +138,7 @@ func (s *store) Recover(_ context.Context, r operator.Recovery) error {
 	if err := durable.MakeDir(s.hidden); err != nil {
 		return s.describeError("make a directory for unfinished files", "", err)
 	}
-	return nil
+	return s.commit(ctx, token{}) // reports the backlog
 }
 
 // Open opens a writer. Recover has made the directory on the host of the leader, and all other

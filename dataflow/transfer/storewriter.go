@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/sha512"
@@ -13,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
@@ -71,6 +73,9 @@ func (w *storeWriter) write(ctx context.Context, p *piece) (file File, isWhole b
 	}
 
 	name := partName(p.Chunk.Path, versionOf(&p.Chunk))
+	if p.IsReleased {
+		return w.passMarker(name, p)
+	}
 	reason := w.failed[name]
 	if p.Refused != "" {
 		reason = errors.New(p.Refused)
@@ -83,6 +88,7 @@ func (w *storeWriter) write(ctx context.Context, p *piece) (file File, isWhole b
 		if reason != nil {
 			w.failed[name] = reason
 		}
+		w.current.leaveUnfinished(name, &p.Chunk)
 		return File{}, false, nil
 	}
 	return w.finish(name, p, reason)
@@ -90,11 +96,7 @@ func (w *storeWriter) write(ctx context.Context, p *piece) (file File, isWhole b
 
 // finish adds the version of a last piece to the transaction, unless there is a reason to refuse it.
 func (w *storeWriter) finish(name string, p *piece, reason error) (file File, isWhole bool, err error) {
-	file = File{
-		Path: p.Chunk.Path, Version: p.Chunk.Version, Size: p.Chunk.Size, Modified: limitTime(p.Chunk.Modified),
-		Hash:     p.Chunk.Hash,
-		Location: filepath.Join(w.store.hidden, name),
-	}
+	file = w.fileOf(name, p)
 	if reason == nil {
 		reason, err = w.check(name, &file, p)
 	}
@@ -108,17 +110,39 @@ func (w *storeWriter) finish(name string, p *piece, reason error) (file File, is
 	}
 	if reason != nil {
 		w.discard(name)
+		w.current.refuse(name, file)
 		if isGuarded {
 			w.current.guard(file.Path)
 		}
 		return File{}, false, w.store.site.Refuse(*p, reason)
 	}
 
+	isMarker := p.Chunk.ManifestParts > 0
 	w.close(name)
-	w.current.add(name, file, isFree)
+	w.close(name + manifestSuffix)
+	w.current.add(name, file, isFree, isMarker)
 	if w.store.shows {
 		file.Location = w.store.pathOf(file.Path)
 	}
+	return file, w.store.shows || !isMarker, nil
+}
+
+// fileOf returns the file of a last piece, at its hidden location.
+func (w *storeWriter) fileOf(name string, p *piece) File {
+	k := &p.Chunk
+	return File{
+		Path: k.Path, Version: cmp.Or(p.Final, k.Version), Size: k.Size, Modified: limitTime(k.Modified), Hash: k.Hash,
+		Location: w.store.hiddenPath(name),
+	}
+}
+
+// passMarker returns a marker that [Files] has held, or refuses it.
+func (w *storeWriter) passMarker(name string, p *piece) (file File, isWhole bool, err error) {
+	if p.Refused != "" {
+		return File{}, false, w.store.site.Refuse(*p, errors.New(p.Refused))
+	}
+	file = w.fileOf(name, p)
+	w.current.add(name, file, false, false)
 	return file, true, nil
 }
 
@@ -138,16 +162,25 @@ func (w *storeWriter) logLate(p *piece) {
 // writeChunk writes the data of a chunk to its position. While the volume is full, it waits. It
 // returns a reason if the version cannot be stored.
 func (w *storeWriter) writeChunk(ctx context.Context, name string, p *piece) (reason, err error) {
-	err = w.store.waitForSpace(ctx, p.Chunk.Path, func() error {
-		f, err := w.openPart(name, p.IsFirst)
-		if err == nil {
-			_, err = f.WriteAt(p.Chunk.Data, p.Chunk.Offset)
+	names := []string{name} // the data belongs in the last one
+	if _, isPart := p.Chunk.part(); isPart {
+		names = []string{name, name + manifestSuffix}
+	} else if p.Chunk.ManifestParts > 0 {
+		names = []string{name + manifestSuffix, name}
+	}
+	err = w.store.waitForSpace(ctx, p.Chunk.Path, func() (err error) {
+		var f *os.File
+		for _, name := range names {
+			if f, err = w.openPart(name, p.IsFirst); err != nil {
+				return err
+			}
+			w.current.touch(name)
 		}
+		_, err = f.WriteAt(p.Chunk.Data, p.Chunk.Offset)
 		return err
 	})
 	switch {
 	case err == nil:
-		w.current.touch(name)
 		return nil, nil
 	case isTooLarge(err):
 		return fmt.Errorf("%w; store the files on a volume that takes %d bytes in a file", err, p.Chunk.Size), nil
@@ -185,7 +218,10 @@ func (w *storeWriter) openPart(name string, isFirst bool) (*os.File, error) {
 // check returns the reason why a whole file must not be stored, or nil. It reads the file if the
 // assembler could not compare its hash.
 func (w *storeWriter) check(name string, file *File, p *piece) (reason, err error) {
-	f := w.open[name]
+	f, err := w.openPart(name, false) // opening the manifest may have closed it
+	if err != nil {
+		return nil, w.store.describeError("check", file.Path, err)
+	}
 	info, err := f.Stat()
 	if err != nil {
 		return nil, w.store.describeError("check", file.Path, err)
@@ -228,6 +264,7 @@ func hashFile(f *os.File, size int) (sha, sum []byte, err error) {
 // flow may resume from an earlier checkpoint that needs the file.
 func (w *storeWriter) discard(name string) {
 	w.close(name)
+	w.close(name + manifestSuffix)
 	delete(w.failed, name)
 	w.current.discard(name)
 }
@@ -266,6 +303,9 @@ func (w *storeWriter) Close() error {
 func partName(path string, v versionID) string {
 	return fmt.Sprintf("%s-%x-%x", hashPath(path), v.Version, v.Content)
 }
+
+// isClocked reports whether a hidden file belongs to a version of OpenMSIStream.
+func isClocked(name string) bool { return !strings.HasSuffix(name, "-0") }
 
 func hashPath(path string) string {
 	sum := sha256.Sum256([]byte(path))

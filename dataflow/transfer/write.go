@@ -46,11 +46,17 @@ func WhenStored(f func(context.Context, []File) error) WriteOption {
 // version. While the volume is full, the step waits. If .flyball has vanished, the flow takes dir for
 // a mount point without its volume, and stores nothing until it is back.
 //
-// The step counts "versions outdated": those that come after a later version of their file.
+// A marker appears after the files that it waits for; see [Markers]. The sink knows them by a list in .flyball, with 24
+// bytes for each stored file. A file that is not in this list counts as stored if it is at its path with the size and
+// modification time that the sender saw, when the marker arrives or the flow starts.
+//
+// The step counts "versions outdated": those that come after a later version of their file. The gauges
+// "versions incomplete" and "markers held" count pending versions; see [WhenPending].
 //
 // The result has a record for each file that appears, with its path in Location. A sink that writes
 // these receipts shows them with the same checkpoint as the file. The stream need not be used.
-// A file that only the commit finds impossible to store has a receipt, too; see [WhenStored].
+// A file that only the commit finds impossible to store has a receipt, too, and so has a marker that is
+// still held; see [WhenStored].
 //
 // If the flow runs on several machines, they must share the directory.
 func WriteDirectory(
@@ -77,6 +83,10 @@ func WriteDirectory(
 // Flyball removes it once the next checkpoint is complete. If the following steps run on several
 // machines, the machines must share the directory.
 //
+// A marker is emitted after a checkpoint with the files that it waits for is complete; see [Markers]. So sinks commit
+// its results after theirs, unless a following step has dropped or delayed them. If the input ends before that
+// checkpoint, the marker is refused.
+//
 // See [WriteDirectory] for files that cannot be stored.
 func Files(chunks dataflow.Stream[Chunk], name, dir string, opts ...dataflow.Option) dataflow.Stream[File] {
 	s := &store{step: name, dir: dir}
@@ -88,5 +98,8 @@ func assemble(chunks dataflow.Stream[Chunk], name string, s *store) dataflow.Str
 		chunks.Graph().Fail(name, errors.New("the directory is empty; use . for the current one"))
 	}
 	byPath := dataflow.KeyBy(chunks, name+"/path", func(k Chunk) string { return k.Path })
+	if !s.shows {
+		return dataflow.Process(byPath, name+"/chunks", func() *releaser { return newReleaser(s) })
+	}
 	return dataflow.Process(byPath, name+"/chunks", newAssembler)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -43,9 +44,13 @@ var Down = dataflow.Define("down", dataflow.AtLeastOnce, func(g *dataflow.Graph,
 	}
 
 	r := p.reporter()
+	pending := transfer.WhenPending(func(ctx context.Context, files []transfer.Pending) error {
+		defer single.setPending(r.side, p.OpenMSI, files)
+		return r.reportPending(ctx, files)
+	})
 	received := transfer.Select(p.read(g), "selected", p.Include, p.Exclude)
 	if p.Bucket == "" {
-		options := []transfer.WriteOption{policy, transfer.WhenStored(r.reportStored)}
+		options := []transfer.WriteOption{policy, pending, transfer.WhenStored(r.reportStored)}
 		if p.Replace {
 			options = append(options, transfer.Replace())
 		}
@@ -58,7 +63,7 @@ var Down = dataflow.Define("down", dataflow.AtLeastOnce, func(g *dataflow.Graph,
 		if p.SkipExpired {
 			options = append(options, objects.SkipLost())
 		}
-		files := transfer.Files(received, "files", p.Dir, policy)
+		files := transfer.Files(received, "files", p.Dir, policy, pending)
 		objects.WriteFiles(files, "objects", p.Store.Bucket(p.Bucket), options...)
 	}
 	r.report(g, dataflow.Read(g, "start", startup(p.start)))
@@ -70,6 +75,7 @@ func (p Receiving) reporter() reporter {
 		r.side = here("down", "s3://"+p.Bucket+"/"+p.Prefix)
 	}
 	r.Partial, r.Private = len(p.Include)+len(p.Exclude) > 0, p.Decrypt != ""
+	r.OpenMSI = p.OpenMSI
 	if !r.Private {
 		r.Include, r.Exclude = p.Include, p.Exclude
 	}
@@ -108,6 +114,7 @@ func (p Receiving) read(g *dataflow.Graph) dataflow.Stream[transfer.Chunk] {
 		options = append(options, chunks.Decrypt(p.Decrypt))
 	}
 	if p.OpenMSI {
+		options = append(options, kafka.Group[transfer.Chunk](groupOf(p.Topic, p.reporter().place)), commitLate)
 		return chunks.ReadOpenMSI(g, "topic", p.files(), options...)
 	}
 	return chunks.Read(g, "topic", p.files(), options...)

@@ -28,6 +28,9 @@ type entry struct {
 
 	scope // of entries without a file
 
+	// Backlog is set in one entry of each end that can have pending files.
+	Backlog *backlog `json:"backlog,omitempty"`
+
 	// The other fields are empty if the entry only says that the program runs.
 	Path     string    `json:"path,omitempty"`
 	Version  uint64    `json:"version,omitempty"`
@@ -44,11 +47,23 @@ type scope struct {
 	Exclude []string `json:"exclude,omitempty"`
 	// Private says that the broker must not know the names of the files, so there are no entries for them.
 	Private bool `json:"private,omitempty"`
+	// Markers says that a sender may hold markers. Otherwise its backlog is of an earlier run.
+	Markers bool `json:"markers,omitempty"`
+	// OpenMSI says that a receiver's senders may not report.
+	OpenMSI bool `json:"openmsi,omitempty"`
 	// Retired says that the end is gone; see the command forget.
 	Retired bool `json:"retired,omitempty"`
 }
 
-func (e entry) key() string { return e.Program + "\x00" + e.Place + "\x00" + e.Path }
+// backlogPath is in the key of a backlog. No file has this path.
+const backlogPath = "/backlog"
+
+func (e entry) key() string {
+	if e.Backlog != nil {
+		e.Path = backlogPath
+	}
+	return e.Program + "\x00" + e.Place + "\x00" + e.Path
+}
 
 // sideOf returns the part of a key before the path, which chooses the partition.
 func sideOf(key []byte) []byte { return key[:bytes.LastIndexByte(key, 0)] }

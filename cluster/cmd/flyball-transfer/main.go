@@ -3,6 +3,7 @@
 //
 //	flyball-transfer topics                     make the topics, once
 //	flyball-transfer up -dir ./instrument       send the files of a directory, now and later
+//	flyball-transfer up -marker _SUCCESS        let each _SUCCESS arrive after the files of its directory
 //	flyball-transfer down -dir ./archive        receive them on another machine
 //	flyball-transfer status                     show senders and receivers, and how many files are under way
 //	flyball-transfer status -csv files.csv      list all files with their hashes
@@ -25,7 +26,15 @@
 //
 // With -openmsi, a sender reads each file twice, and uses transactions. If it is cut off, it holds up other senders for
 // up to 15 minutes. After a longer outage during a commit, it needs a new -state directory and sends all files again. A
-// receiver keeps the first chunks of a file that was renamed on the way.
+// receiver keeps the first chunks of a file that was renamed on the way, and status lists it as incomplete.
+//
+// A receiver with -openmsi takes a file with the stored content and no later modification time for a repetition. To
+// store it again, touch it before the upload. The receiver commits its positions to the consumer group
+// flyball-transfer-HASH, which status reads.
+//
+// Each marker is sent with a list of all files below its directory, so -marker does not suit a directory with a marker
+// for each file. With -bucket, a marker does not wait for an object that the store refuses under -drop, or loses under
+// -skip-expired. It does wait for objects that an earlier release or state has stored; send these with -again.
 package main
 
 import (

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"text/tabwriter"
 	"time"
 
@@ -36,7 +37,7 @@ func misplaced(context.Context, io.Writer, []string) error {
 type showStatus struct {
 	Topics
 	CSV     string `help:"write a list of all files to this path, - for standard output"`
-	JSON    bool   `help:"print the ends, the missing files and the conflicts as JSON"`
+	JSON    bool   `help:"print the ends, the missing and pending files and the conflicts as JSON"`
 	Missing bool   `help:"list the files that receivers lack"`
 	Check   bool   `help:"end with exit code 1 unless all receivers have all files that were sent"`
 }
@@ -45,12 +46,11 @@ func (c *showStatus) run(ctx context.Context, out io.Writer, _ []string) error {
 	if c.CSV != "" && (c.JSON || c.Missing) {
 		return errors.New("-csv lists all files; use it without -json and -missing")
 	}
-	entries, err := readEntries(ctx, c.status())
+	s, entries, err := c.survey(ctx)
 	if err != nil {
 		return err
 	}
 
-	s := newSurvey(entries)
 	switch {
 	case c.CSV != "":
 		err = writeList(c.CSV, out, entries)
@@ -67,19 +67,45 @@ func (c *showStatus) run(ctx context.Context, out io.Writer, _ []string) error {
 	return s.check()
 }
 
+// survey compares the reports of the ends, and returns them, too.
+func (c *showStatus) survey(ctx context.Context) (*survey, []entry, error) {
+	entries, err := readEntries(ctx, c.status())
+	if err != nil {
+		return nil, nil, err
+	}
+	s := newSurvey(entries)
+	if !slices.ContainsFunc(s.Ends, func(end *summary) bool { return end.scope.OpenMSI }) {
+		return s, entries, nil
+	}
+
+	// A receiver commits a position after its reports, so the reports must be read after the positions.
+	unread, err := countUnread(ctx, c.files(), s.Ends)
+	if err == nil {
+		entries, err = readEntries(ctx, c.status())
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	s = newSurvey(entries)
+	s.setUnread(unread)
+	return s, entries, nil
+}
+
 // check returns the reason why the survey is not complete, or nil.
 func (s *survey) check() error {
-	has := func(program string) bool {
-		return slices.ContainsFunc(s.Ends, func(end *summary) bool { return end.Program == program })
-	}
+	behind := slices.IndexFunc(s.Ends, func(end *summary) bool { return end.Unread > 0 })
 	switch {
 	case s.Complete:
 		return nil
-	case !has("up") || !has("down"):
+	case !s.hasBothEnds():
 		return errors.New("the topic needs a sender and a receiver that have reported; start up and down")
-	case len(s.Missing) > 0:
+	case slices.ContainsFunc(s.Missing, func(m missing) bool { return m.Sender != "" }):
 		return fmt.Errorf("files that have not arrived: %d; status -missing lists them. If they do not come, "+
 			"up -resend sends them again", len(s.Missing))
+	case s.countPending() > 0:
+		return fmt.Errorf("files that are incomplete or held: %d; status names them, with remedies", s.countPending())
+	case behind >= 0:
+		return errors.New(s.Ends[behind].describeUnread())
 	case len(s.Conflicts) > 0:
 		return fmt.Errorf("files that those of other senders have replaced: %d; %s", len(s.Conflicts), conflictRemedy)
 	}
@@ -87,12 +113,17 @@ func (s *survey) check() error {
 		"use the exit codes of up -once and down -once")
 }
 
+func (end *summary) describeUnread() string {
+	return fmt.Sprintf("records that %q has not processed: %d; if they stay, start that receiver, or see its log",
+		end.Place, end.Unread)
+}
+
 const conflictRemedy = "give each sender a -prefix and send the files with -again, or forget a sender that is gone"
 
 // maxConflicts is the number of conflicts that the table names.
 const maxConflicts = 10
 
-// print prints a table of the ends, and the conflicts.
+// print prints a table of the ends, the pending files and the conflicts.
 func (s *survey) print(out io.Writer, now time.Time) error {
 	if len(s.Ends) == 0 {
 		_, err := fmt.Fprintln(out, "no files have been sent or received; start flyball-transfer up and down")
@@ -110,6 +141,14 @@ func (s *survey) print(out io.Writer, now time.Time) error {
 			humanize.IBytes(uint64(end.Bytes)), underWay)
 	}
 
+	for _, end := range s.Ends {
+		if end.Unread > 0 {
+			fmt.Fprintf(table, "\n%s\n", end.describeUnread())
+		}
+	}
+	if n := s.countPending(); n > 0 {
+		fmt.Fprintf(table, "\n%s\n", describe(s.Pending, n))
+	}
 	if len(s.Conflicts) > 0 {
 		fmt.Fprintf(table, "\nfiles that those of other senders have replaced: %d\n", len(s.Conflicts))
 	}
@@ -124,10 +163,17 @@ func (s *survey) printMissing(out io.Writer) error {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "PATH\tSIZE\tSENDER\tRECEIVER")
 	for _, m := range s.Missing {
-		fmt.Fprintf(table, "%q\t%s\t%q\t%q\n", m.Path, humanize.IBytes(uint64(m.Size)), m.Sender, m.Receiver)
+		size, sender := "?", "?"
+		if m.Size >= 0 {
+			size = humanize.IBytes(uint64(m.Size))
+		}
+		if m.Sender != "" {
+			sender = strconv.Quote(m.Sender)
+		}
+		fmt.Fprintf(table, "%q\t%s\t%s\t%q\n", m.Path, size, sender, m.Receiver)
 	}
 	for _, end := range s.Ends {
-		if end.Program == "down" && end.UnderWay == nil {
+		if end.Program == "down" && (end.UnderWay == nil || end.Unread > 0) {
 			fmt.Fprintf(table, "?\t?\t?\t%q\n", end.Place)
 		}
 	}
@@ -146,7 +192,11 @@ func (c *forgetEnd) run(ctx context.Context, out io.Writer, args []string) error
 	var marks []entry
 	for _, end := range summarize(entries) {
 		if len(args) == 1 && end.Place == args[0] {
-			marks = append(marks, entry{Program: end.Program, Place: end.Place, scope: scope{Retired: true}})
+			mark := entry{Program: end.Program, Place: end.Place, scope: scope{Retired: true}}
+			marks = append(marks, mark)
+			if mark.Backlog = end.backlog; mark.Backlog != nil { // release 0.5.0 reads the scope of a backlog, too
+				marks = append(marks, mark)
+			}
 		}
 	}
 	if len(marks) == 0 {

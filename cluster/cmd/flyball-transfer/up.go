@@ -23,6 +23,7 @@ type Sending struct {
 	Prefix  string        `help:"directory at the receivers, if several senders use the topic, such as scope1"`
 	Include []string      `help:"patterns of files to send, such as *.tif,raw/**; default all"`
 	Exclude []string      `help:"patterns of files to leave out"`
+	Marker  []string      `help:"patterns of marker files, such as CopyComplete.txt, which arrive after their directory"`
 	Hidden  bool          `help:"also send hidden and unfinished files, such as .zarray and a.tmp"`
 	Settle  time.Duration `default:"3s" want:"0 or more" help:"send a file when it has not changed for this time"`
 	NewOnly bool          `help:"leave out files that are there at the first start"`
@@ -37,6 +38,11 @@ type Sending struct {
 // Up sends files. It writes without transactions: receivers drop repeated chunks, so each file still arrives once.
 // An open transaction of a sender that is down would hold up all other senders, and its timeout would lose chunks.
 var Up = dataflow.Define("up", dataflow.AtLeastOnce, func(g *dataflow.Graph, p Sending) {
+	if p.OpenMSI && len(p.Marker) > 0 {
+		g.Fail("files", errors.New("-marker does not work with -openmsi, whose format cannot hold a file back; use "+
+			"flyball-transfer at both ends, without -openmsi"))
+		return
+	}
 	files := transfer.ReadDirectory(g, "files", p.Dir, p.reading()...)
 	if p.Prefix != "" {
 		if !filepath.IsLocal(filepath.FromSlash(p.Prefix)) {
@@ -58,7 +64,7 @@ var Up = dataflow.Define("up", dataflow.AtLeastOnce, func(g *dataflow.Graph, p S
 		chunks.Write(files, "topic", p.files(), append(options, kafka.AtLeastOnce())...)
 	}
 
-	r := reporter{side: p.side(), scope: scope{Private: len(p.Encrypt) > 0}, topics: p.Topics, every: p.Alive}
+	r := p.reporter()
 	if p.Resend && r.Private {
 		g.Fail("files", errors.New("-resend needs the list of files, which -encrypt leaves empty; use -again"))
 	}
@@ -70,6 +76,25 @@ var Up = dataflow.Define("up", dataflow.AtLeastOnce, func(g *dataflow.Graph, p S
 })
 
 func (p Sending) side() side { return here("up", absolute(p.Dir)) }
+
+func (p Sending) reporter() reporter {
+	s := scope{Private: len(p.Encrypt) > 0, Markers: len(p.Marker) > 0}
+	return reporter{side: p.side(), scope: s, topics: p.Topics, every: p.Alive}
+}
+
+// reportHeld reports the markers that the sender holds.
+func (p Sending) reportHeld(ctx context.Context, held []transfer.Pending) error {
+	for i, m := range held {
+		held[i].Path = path.Join(p.Prefix, m.Path)
+		for j, file := range m.FirstAwaited {
+			m.FirstAwaited[j] = path.Join(p.Prefix, file)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, reportTime)
+	defer cancel()
+	defer single.setPending(p.side(), false, held)
+	return p.reporter().reportPending(ctx, held)
+}
 
 // start is called at the start of each attempt.
 func (p Sending) start(site operator.Site) error {
@@ -100,6 +125,9 @@ func (p Sending) reading() []dataflow.ReadOption[transfer.Chunk] {
 		transfer.Settle(p.Settle), transfer.Include(p.Include...), transfer.Exclude(p.Exclude...),
 		transfer.Exclude(".flyball", ".flyball-*"), // of a receiver that fills the directory
 		transfer.Resend(p.Again...), transfer.Withdraw(),
+	}
+	if len(p.Marker) > 0 {
+		options = append(options, transfer.Markers(p.Marker...), transfer.WhenHeld(p.reportHeld))
 	}
 	if p.Hidden {
 		options = append(options, transfer.Hidden())

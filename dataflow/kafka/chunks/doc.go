@@ -17,6 +17,11 @@
 // flyball-chunk has the other fields of the chunk as JSON, and the number of the format. A record
 // with the index -1 and an empty value withdraws its version; see transfer.Withdraw.
 //
+// All records of a marker have the field manifestParts; see transfer.Markers. Those with the indexes -2, -3 and so on
+// have the parts of its manifest, of at most 128 KiB each. A manifest has a line for each file that the marker waits
+// for: its version, its size, the seconds and nanoseconds of its modification time, and its path below the marker's
+// directory as a quoted string of Go. Spaces separate the fields, and empty lines pad the parts.
+//
 // An encrypted record has the header flyball-encrypted and a key that tells nothing. Its value is
 // encrypted with age. The content is a MessagePack array of the key, the names and values of the
 // headers, and the value of the original record.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,8 +19,8 @@ import (
 )
 
 // ReadOpenMSI reads chunks that the uploading programs of OpenMSIStream have written. These
-// programs do not number the versions of a file, so the version with the latest time of change is
-// the latest. dataflow.OnError handles records of the topic that are not such chunks.
+// programs do not number the versions of a file, so the content that was sent last is the latest,
+// by the times of the records. dataflow.OnError handles records of the topic that are not such chunks.
 func ReadOpenMSI(
 	g *dataflow.Graph, name string, from kafka.Topic, opts ...dataflow.ReadOption[transfer.Chunk],
 ) dataflow.Stream[transfer.Chunk] {
@@ -69,18 +70,37 @@ func decodeOpenMSI(r kafka.Record, to *transfer.Chunk) error {
 	if f.err != nil {
 		return fmt.Errorf("the record is not a chunk of OpenMSIStream: %w", f.err)
 	}
+	if strings.Contains(suffix, "/") {
+		return fmt.Errorf("the filename_append %q of the file %q has a slash", suffix, name)
+	}
 
-	to.Path, to.Size = joinPath(dir, name+suffix), -1
+	to.Path, to.Size, to.Sent = appendToStem(joinPath(dir, name), suffix), -1, r.Time
 	to.Modified, to.Version = timeOf(modified)
 	return nil
 }
 
-// joinPath does not clean the path, because the receiver must refuse one that leaves its directory.
+// joinPath joins paths as Python's pathlib does: it drops empty elements and single dots. It keeps ".." and a slash at
+// the beginning, because the receiver must refuse a path that leaves its directory.
 func joinPath(dir, name string) string {
-	if dir == "" || dir == "." {
+	if strings.HasPrefix(name, "/") {
 		return name
 	}
-	return dir + "/" + name
+	elements := slices.DeleteFunc(strings.Split(dir+"/"+name, "/"), func(e string) bool { return e == "" || e == "." })
+	if strings.HasPrefix(dir, "/") {
+		return "/" + strings.Join(elements, "/")
+	}
+	return strings.Join(elements, "/")
+}
+
+// appendToStem inserts a suffix before the last extension of a file's name. As in pathlib, a dot at either end of the
+// name begins no extension.
+func appendToStem(file, suffix string) string {
+	_, name := path.Split(file)
+	ext := path.Ext(name)
+	if ext == name || ext == "." {
+		ext = ""
+	}
+	return strings.TrimSuffix(file, ext) + suffix + ext
 }
 
 // timeOf converts a time of change, in seconds since 1970, to a time and a version number. Both are

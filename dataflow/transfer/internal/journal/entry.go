@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/flyball-stream/flyball/dataflow/transfer/internal/manifest"
 )
 
 // Kind is the meaning of an entry.
@@ -110,6 +112,14 @@ func KeyOf(path string) Key {
 
 // lane returns the number of the lane of a file, which is less than lanes.
 func (k Key) lane(lanes int) int { return int(k[0] % uint64(lanes)) }
+
+// ManifestID returns the ID under which the manifest of a marker is stored.
+func (e Entry) ManifestID() manifest.ID {
+	return manifest.ID{Path: KeyOf(e.Path)[0], Version: e.Version}
+}
+
+// LaneOf returns the lane of the marker that a manifest belongs to.
+func LaneOf(id manifest.ID, lanes int) int { return Key{id.Path}.lane(lanes) }
 
 // A stamp is a hash of the size and the modification time of a file.
 type stamp uint64

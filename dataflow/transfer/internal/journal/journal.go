@@ -18,7 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/durable"
 )
 
-// A Journal is an append-only file of entries. Any goroutine may use it. In memory it has about 70
+// A Journal is an append-only file of entries. Any goroutine may use it. In memory it has about 80
 // bytes for each file, but no paths.
 type Journal struct {
 	path  string
@@ -47,6 +47,7 @@ type state struct {
 	version          uint64
 	stamp            stamp
 	identity, digest uint64
+	kind             Kind // Send or Known
 }
 
 // versionsPerSecond is larger than the number of versions that a source adds in a second.
@@ -112,10 +113,10 @@ func (j *Journal) apply(e Entry) {
 	j.entries++
 	switch k := KeyOf(e.Path); e.Kind {
 	case Send, Known:
-		j.latest[k] = state{e.Version, stampOf(e.Size, e.Modified), e.Identity, e.Digest}
+		j.latest[k] = state{e.Version, stampOf(e.Size, e.Modified), e.Identity, e.Digest, e.Kind}
 	case Note:
 		if s, ok := j.latest[k]; ok && s.version == e.Version {
-			j.latest[k] = state{s.version, s.stamp, e.Identity, e.Digest}
+			j.latest[k] = state{s.version, s.stamp, e.Identity, e.Digest, s.kind}
 		}
 	case GivenUp:
 		delete(j.latest, k)
@@ -124,13 +125,13 @@ func (j *Journal) apply(e Entry) {
 	}
 }
 
-// Find returns the path, version, identity and digest of the latest version of a file, and whether
+// Find returns the kind, path, version, identity and digest of the latest version of a file, and whether
 // that has this size and modification time.
 func (j *Journal) Find(path string, size int64, modified time.Time) (Entry, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	s, ok := j.latest[KeyOf(path)]
-	e := Entry{Path: path, Version: s.version, Identity: s.identity, Digest: s.digest}
+	e := Entry{Kind: s.kind, Path: path, Version: s.version, Identity: s.identity, Digest: s.digest}
 	return e, ok && s.stamp == stampOf(size, modified)
 }
 
@@ -146,6 +147,17 @@ func (j *Journal) Add(e Entry) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.add(e)
+}
+
+// AddAfter is like Add, but first calls a function with the entry's version. If that fails, so does the journal.
+func (j *Journal) AddAfter(e Entry, prepare func(version uint64) error) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if err := j.lease.write(j, func() error { return prepare(j.next) }); err != nil {
+		return j.fail(fmt.Errorf("add %q to %q: %w", e.Path, j.path, err))
+	}
+	j.add(e)
+	return nil
 }
 
 func (j *Journal) add(e Entry) {

@@ -13,7 +13,7 @@ type Filter struct {
 	// Hidden also accepts files and directories with hidden or temporary names.
 	Hidden bool
 
-	include, exclude []pattern
+	include, exclude, markers []pattern
 }
 
 // Include adds patterns of files to send. Without any, all files are sent.
@@ -21,6 +21,17 @@ func (f *Filter) Include(patterns ...string) error { return add(&f.include, patt
 
 // Exclude adds patterns of files and directories that are not sent.
 func (f *Filter) Exclude(patterns ...string) error { return add(&f.exclude, patterns) }
+
+// Markers adds patterns of markers. Only Exclude keeps these files from being sent.
+func (f *Filter) Markers(patterns ...string) error { return add(&f.markers, patterns) }
+
+// HasMarkers reports whether any file can be a marker.
+func (f *Filter) HasMarkers() bool { return len(f.markers) > 0 }
+
+// IsMarker reports whether a pattern of markers matches the file itself.
+func (f *Filter) IsMarker(file string) bool {
+	return slices.ContainsFunc(f.markers, func(p pattern) bool { return p.matchesFile(file) })
+}
 
 func add(to *[]pattern, texts []string) error {
 	for _, text := range texts {
@@ -38,7 +49,12 @@ func add(to *[]pattern, texts []string) error {
 func (f *Filter) Enters(dir string) bool { return !f.Hides(dir, true) && !matchAny(f.exclude, dir) }
 
 // Accepts reports whether a file is sent. The caller has entered its directory.
-func (f *Filter) Accepts(file string) bool { return !f.Hides(file, false) && f.Selects(file) }
+func (f *Filter) Accepts(file string) bool {
+	if f.IsMarker(file) {
+		return !matchAny(f.exclude, file)
+	}
+	return !f.Hides(file, false) && f.Selects(file)
+}
 
 // Selects reports whether the patterns choose a file, whatever its name.
 func (f *Filter) Selects(file string) bool {
@@ -49,7 +65,7 @@ func (f *Filter) Selects(file string) bool {
 // is not if a pattern to include asks for such a name, as ".z*" and "*.tmp" do, and "*" does not.
 func (f *Filter) Hides(file string, isDir bool) bool {
 	name := path.Base(file)
-	if f.Hidden {
+	if f.Hidden || !isDir && f.IsMarker(file) {
 		return false
 	}
 	return isHidden(name) && !f.asksFor(name, isHidden) || !isDir && isTemporary(name) && !f.asksFor(name, isTemporary)

@@ -44,19 +44,27 @@ func parse(text string) (pattern, error) {
 // matches reports whether the pattern matches a path or a directory above it.
 func (p pattern) matches(elements []string) bool {
 	if !p.anywhere {
-		return matchPath(p.elements, elements)
+		return matchPath(p.elements, elements, false)
 	}
 	return slices.ContainsFunc(elements, func(e string) bool { return matchName(p.elements[0], e) })
 }
 
-// matchPath reports whether the elements of a pattern match the first elements of a path.
-func matchPath(pattern, elements []string) bool {
+// matchesFile reports whether the pattern matches a path itself.
+func (p pattern) matchesFile(file string) bool {
+	if p.anywhere {
+		return matchName(p.elements[0], path.Base(file))
+	}
+	return matchPath(p.elements, strings.Split(file, "/"), true)
+}
+
+// matchPath reports whether the elements of a pattern match the first elements of a path or, with whole, all of them.
+func matchPath(pattern, elements []string, whole bool) bool {
 	switch {
 	case len(pattern) == 0:
-		return true
+		return !whole || len(elements) == 0
 	case pattern[0] == anyDirs:
 		for i := range len(elements) + 1 {
-			if matchPath(pattern[1:], elements[i:]) {
+			if matchPath(pattern[1:], elements[i:], whole) {
 				return true
 			}
 		}
@@ -64,7 +72,7 @@ func matchPath(pattern, elements []string) bool {
 	case len(elements) == 0 || !matchName(pattern[0], elements[0]):
 		return false
 	}
-	return matchPath(pattern[1:], elements[1:])
+	return matchPath(pattern[1:], elements[1:], whole)
 }
 
 func matchName(pattern, name string) bool {

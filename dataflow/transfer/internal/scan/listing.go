@@ -31,7 +31,13 @@ type listing struct {
 	hidden      int    // files and directories that are left out for their names
 	firstHidden string // path of one of them
 
-	problems Problems
+	markers []marker // that are quiet, and not in the journal
+	held    []Held
+	holding map[journal.Key]hold
+	stuck   int // held markers that wait for unreadable files; changing has them, too
+
+	problems   Problems
+	unreadable map[string]bool // paths of the problems, if there may be markers
 }
 
 const (
@@ -56,7 +62,7 @@ func (l *listing) listDir(ctx context.Context, dir string) error {
 			return ctx.Err()
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			l.problems.add(fmt.Errorf("%w; make the directory readable for this program, or exclude it", err))
+			l.addProblem(sub, fmt.Errorf("%w; make the directory readable for this program, or exclude it", err))
 		}
 	}
 	return nil
@@ -83,7 +89,7 @@ func (l *listing) listFiles(ctx context.Context, dir string) (subdirs []string, 
 			switch {
 			case !l.selects(file, e.IsDir()):
 			case !utf8.ValidString(e.Name()):
-				l.problems.add(fmt.Errorf("read %q: the name is not UTF-8; rename the file, or exclude it",
+				l.addProblem(file, fmt.Errorf("read %q: the name is not UTF-8; rename the file, or exclude it",
 					l.fullPath(file)))
 			case e.IsDir():
 				subdirs = append(subdirs, file)
@@ -117,7 +123,7 @@ func (l *listing) selects(file string, isDir bool) bool {
 func (l *listing) visit(ctx context.Context, file string, e fs.DirEntry) {
 	info, err := e.Info()
 	if err != nil {
-		l.addUnreadable(err)
+		l.addUnreadable(file, err)
 		return
 	}
 	l.files++
@@ -151,7 +157,7 @@ func (l *listing) visit(ctx context.Context, file string, e fs.DirEntry) {
 // check adds a new version of a file if it has been unchanged for the quiet period.
 func (l *listing) check(ctx context.Context, file string, info fs.FileInfo) {
 	if err := l.recentFailure(file); err != nil {
-		l.addUnreadable(err)
+		l.addUnreadable(file, err)
 		return
 	}
 	c := l.candidate(file, info.Size(), info.ModTime())
@@ -168,7 +174,7 @@ func (l *listing) check(ctx context.Context, file string, info fs.FileInfo) {
 		l.checkLater(file, c)
 		return
 	} else if err != nil {
-		l.addUnreadable(err)
+		l.addUnreadable(file, err)
 		return
 	}
 	defer f.Close()
@@ -185,8 +191,13 @@ func (l *listing) check(ctx context.Context, file string, info fs.FileInfo) {
 	if looksSame && l.hasDigest(ctx, f, latest.Digest) {
 		latest.Identity = f.Listed
 		l.Journal.Note(latest)
+		return
+	}
+	e := journal.Entry{Kind: journal.Send, Path: file, Size: f.Size, Modified: f.Modified, Identity: f.Listed}
+	if l.Names.IsMarker(file) {
+		l.markers = append(l.markers, marker{e, c})
 	} else if ctx.Err() == nil {
-		l.add(journal.Entry{Kind: journal.Send, Path: file, Size: f.Size, Modified: f.Modified, Identity: f.Listed})
+		l.add(e)
 	}
 }
 
@@ -242,9 +253,16 @@ func (l *listing) presentFiles() map[journal.Key]bool {
 	return l.present
 }
 
+func (l *listing) addProblem(path string, err error) {
+	l.problems.add(err)
+	if l.Names.HasMarkers() {
+		l.unreadable[path] = true
+	}
+}
+
 // addUnreadable reports a file that cannot be read, unless it was removed.
-func (l *listing) addUnreadable(err error) {
+func (l *listing) addUnreadable(file string, err error) {
 	if !errors.Is(err, fs.ErrNotExist) {
-		l.problems.add(fmt.Errorf("%w; make the file readable for this program, or exclude it", err))
+		l.addProblem(file, fmt.Errorf("%w; make the file readable for this program, or exclude it", err))
 	}
 }

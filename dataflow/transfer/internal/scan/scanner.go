@@ -4,12 +4,16 @@ package scan
 import (
 	"context"
 	"fmt"
+	"reflect"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/journal"
+	"github.com/flyball-stream/flyball/dataflow/transfer/internal/manifest"
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/names"
 )
 
@@ -26,6 +30,9 @@ type Config struct {
 	// changed. It may be nil. Resent is called when the journal has that.
 	Resend func(file string) bool
 	Resent func()
+	// Manifests stores the manifests of markers. Report gets the held markers when they change; it may be nil.
+	Manifests *manifest.Store
+	Report    func(context.Context, []Held) error
 }
 
 // A Scanner adds new and changed files to a journal.
@@ -41,6 +48,9 @@ type Scanner struct {
 	endWait func()                    // ends the wait for a directory that is unavailable; nil if it is there
 	first   sync.Once                 // calls endFirst
 	listed  chan struct{}             // closed after the first listing
+
+	holds    map[journal.Key]hold // of the markers that the latest listing has held
+	reported []Held               // nil before the first report
 
 	mu       sync.Mutex
 	problems Problems // of the latest listing
@@ -95,7 +105,7 @@ func (s *Scanner) Run(ctx context.Context) {
 func (s *Scanner) list(ctx context.Context) (untilQuiet time.Duration, err error) {
 	l := listing{
 		Scanner: s, now: s.Watch.Now().Sub(s.began), changing: map[journal.Key]candidate{}, untilQuiet: maxPause,
-		isFirst: !s.Journal.WasListed(),
+		isFirst: !s.Journal.WasListed(), holding: map[journal.Key]hold{}, held: []Held{}, unreadable: map[string]bool{},
 	}
 	if s.Journal.IsLarge(s.files) {
 		l.present = map[journal.Key]bool{}
@@ -119,6 +129,9 @@ func (s *Scanner) list(ctx context.Context) (untilQuiet time.Duration, err error
 		s.endWait = nil
 	}
 
+	if err := l.addMarkers(ctx); err != nil {
+		return 0, err
+	}
 	if l.isFirst {
 		s.Journal.Add(journal.Entry{Kind: journal.Listed})
 	}
@@ -130,13 +143,27 @@ func (s *Scanner) list(ctx context.Context) (untilQuiet time.Duration, err error
 			return 0, err
 		}
 	}
-	s.waiting, s.files = l.changing, l.files
+	s.waiting, s.holds, s.files = l.changing, l.holding, l.files
+	s.report(ctx, l.held)
 	s.mu.Lock()
 	s.problems = l.problems
 	s.mu.Unlock()
-	s.Journal.Finish(mark, len(l.changing) == 0)
+	s.Journal.Finish(mark, len(l.changing) == l.stuck)
 	s.first.Do(func() { s.endFirst(&l) })
 	return l.untilQuiet, nil
+}
+
+// report passes the held markers on if they have changed.
+func (s *Scanner) report(ctx context.Context, held []Held) {
+	slices.SortFunc(held, func(a, b Held) int { return strings.Compare(a.Path, b.Path) })
+	if s.Report == nil || reflect.DeepEqual(held, s.reported) {
+		return
+	}
+	if err := s.Report(ctx, held); err == nil {
+		s.reported = held
+	} else if ctx.Err() == nil {
+		s.Site.Log.Warn("the held markers cannot be reported; the next listing tries again", "err", err)
+	}
 }
 
 // endFirst ends the first listing of the scanner.

@@ -1,0 +1,185 @@
+package transfer
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"sync/atomic"
+
+	"github.com/flyball-stream/flyball/dataflow/durable"
+	"github.com/flyball-stream/flyball/dataflow/transfer/internal/ledger"
+)
+
+// Names of the files in the hidden directory that only commits write.
+const (
+	backlogName = "pending"
+	ledgerName  = "stored"
+)
+
+// A backlog has the versions that commits know of and have not stored. It is a JSON file in the hidden directory, not
+// keyed state, because only a commit knows what it has stored. A repeated commit leaves it as it is.
+type backlog struct {
+	Unfinished map[string]hiddenFile  `json:",omitempty"` // by name
+	Refused    map[string]hiddenFile  `json:",omitempty"` // by the hash of the path
+	Held       map[string]*heldMarker `json:",omitempty"` // by the hash of the path
+
+	ledger   *ledger.Ledger
+	saved    []byte    // content of the file
+	obsolete []string  // hidden files to remove once the file does not refer to them
+	reported []Pending // nil before the first report
+}
+
+// pendingCounts has the values of a store's gauges.
+type pendingCounts struct{ incomplete, held atomic.Int64 }
+
+// A hiddenFile is a version that is not complete, or was refused.
+type hiddenFile struct {
+	Name    string
+	Path    []byte // as in wholeFile
+	Version uint64
+	Size    int64
+}
+
+// loadBacklog reads the backlog, once in each attempt. It leaves out versions whose hidden files users have removed.
+func (s *store) loadBacklog() (*backlog, error) {
+	if s.backlog != nil {
+		return s.backlog, nil
+	}
+	b := &backlog{
+		Unfinished: map[string]hiddenFile{}, Refused: map[string]hiddenFile{}, Held: map[string]*heldMarker{},
+		ledger: ledger.New(s.hiddenPath(ledgerName)),
+	}
+	saved, err := os.ReadFile(s.hiddenPath(backlogName))
+	if errors.Is(err, fs.ErrNotExist) {
+		saved, err = []byte("{}"), nil
+	}
+	if err != nil {
+		return nil, s.describeError("read the list of pending files", "", err)
+	}
+	if err := json.Unmarshal(saved, b); err != nil {
+		return nil, fmt.Errorf("read %q: %w; remove that file, and send the markers that have not arrived again",
+			s.hiddenPath(backlogName), err)
+	}
+
+	isGone := func(_ string, f hiddenFile) bool { return !exists(s.hiddenPath(f.Name)) }
+	maps.DeleteFunc(b.Unfinished, isGone)
+	maps.DeleteFunc(b.Refused, isGone)
+	b.saved, s.backlog = saved, b
+	return b, nil
+}
+
+func (s *store) hiddenPath(name string) string { return filepath.Join(s.hidden, name) }
+
+// track adds the versions that a token leaves unfinished or refuses, and removes those that it ends.
+func (s *store) track(b *backlog, t token) error {
+	for _, f := range t.Unfinished {
+		b.Unfinished[f.Name] = f
+	}
+	for _, w := range t.Whole {
+		delete(b.Unfinished, w.Name)
+	}
+	for _, name := range t.Discarded {
+		delete(b.Unfinished, name)
+	}
+	for _, f := range t.Refused {
+		if err := setMark(s.hiddenPath(f.Name + droppedMark)); err != nil {
+			return s.describeError("note a refused file", string(f.Path), err)
+		}
+		b.refuse(f)
+	}
+	return nil
+}
+
+// refuse adds a version that has a [droppedMark], if it is of OpenMSIStream.
+func (b *backlog) refuse(f hiddenFile) {
+	if isClocked(f.Name) {
+		f.Name += droppedMark
+		b.Refused[hashPath(string(f.Path))] = f
+	}
+}
+
+// noteStored records files that are durably stored.
+func (s *store) noteStored(ctx context.Context, b *backlog, files []File) error {
+	for _, f := range files {
+		b.ledger.Add(f.Path, f.Version)
+		key := hashPath(f.Path)
+		if refused, ok := b.Refused[key]; ok && refused.Version <= f.Version {
+			delete(b.Refused, key)
+		}
+		if m := b.Held[key]; m != nil && m.Version <= f.Version {
+			b.drop(m)
+		}
+	}
+	b.recheckAbove(files)
+	if err := s.waitForSpace(ctx, ledgerName, b.ledger.Sync); err != nil {
+		return s.describeError("note the stored files", "", err)
+	}
+	return nil
+}
+
+// save writes the backlog if it has changed, and then removes the obsolete files.
+func (s *store) save(ctx context.Context, b *backlog) error {
+	content, err := json.Marshal(b)
+	if err == nil && !bytes.Equal(content, b.saved) {
+		err = s.waitForSpace(ctx, backlogName, func() error {
+			return durable.WriteFile(s.hiddenPath(backlogName), content, 0o666)
+		})
+	}
+	if err != nil {
+		return s.describeError("write the list of pending files", "", err)
+	}
+	b.saved = content
+
+	for _, name := range b.obsolete {
+		if err := removeFile(s.hiddenPath(name)); err != nil {
+			return s.describeError("remove an unfinished file", name, err)
+		}
+	}
+	b.obsolete = nil
+	return nil
+}
+
+// report sets the gauges, and calls the function of [WhenPending] if the backlog has changed.
+func (s *store) report(ctx context.Context, b *backlog) error {
+	s.counts.incomplete.Store(int64(len(b.Unfinished)))
+	s.counts.held.Store(int64(len(b.Held)))
+	if s.whenPending == nil {
+		return nil
+	}
+
+	all := []Pending{}
+	add := func(files map[string]hiddenFile, isRefused bool) {
+		for _, f := range files {
+			all = append(all, Pending{
+				Path: string(f.Path), Version: f.Version, Size: f.Size, IsRefused: isRefused,
+				Location: absolute(s.hiddenPath(f.Name)),
+			})
+		}
+	}
+	add(b.Unfinished, false)
+	add(b.Refused, true)
+	for _, m := range b.Held {
+		all = append(all, m.pending())
+	}
+	slices.SortFunc(all, func(a, b Pending) int {
+		return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Version, b.Version), cmp.Compare(a.Location, b.Location))
+	})
+
+	if reflect.DeepEqual(all, b.reported) {
+		return nil
+	}
+	if err := s.whenPending(ctx, slices.Clone(all)); err != nil {
+		return err
+	}
+	b.reported = all
+	return nil
+}
