@@ -19,14 +19,14 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/transfer/internal/ledger"
 )
 
-// Names of the files in the hidden directory that only commits write.
+// Suffixes of the files next to the hidden directory, which only commits write.
 const (
-	backlogName = "pending"
-	ledgerName  = "stored"
+	backlogSuffix = ".pending"
+	ledgerSuffix  = ".stored"
 )
 
-// A backlog has the versions that commits know of and have not stored. It is a JSON file in the hidden directory, not
-// keyed state, because only a commit knows what it has stored. A repeated commit leaves it as it is.
+// A backlog has the versions that commits know of and have not stored. It is a JSON file, not keyed
+// state, because only a commit knows what it has stored. A repeated commit leaves it as it is.
 type backlog struct {
 	Unfinished map[string]hiddenFile  `json:",omitempty"` // by name
 	Refused    map[string]hiddenFile  `json:",omitempty"` // by the hash of the path
@@ -56,9 +56,9 @@ func (s *store) loadBacklog() (*backlog, error) {
 	}
 	b := &backlog{
 		Unfinished: map[string]hiddenFile{}, Refused: map[string]hiddenFile{}, Held: map[string]*heldMarker{},
-		ledger: ledger.New(s.hiddenPath(ledgerName)),
+		ledger: ledger.New(s.hidden + ledgerSuffix),
 	}
-	saved, err := os.ReadFile(s.hiddenPath(backlogName))
+	saved, err := os.ReadFile(s.hidden + backlogSuffix)
 	if errors.Is(err, fs.ErrNotExist) {
 		saved, err = []byte("{}"), nil
 	}
@@ -67,22 +67,37 @@ func (s *store) loadBacklog() (*backlog, error) {
 	}
 	if err := json.Unmarshal(saved, b); err != nil {
 		return nil, fmt.Errorf("read %q: %w; remove that file, and send the markers that have not arrived again",
-			s.hiddenPath(backlogName), err)
+			s.hidden+backlogSuffix, err)
 	}
 
 	isGone := func(_ string, f hiddenFile) bool { return !exists(s.hiddenPath(f.Name)) }
 	maps.DeleteFunc(b.Unfinished, isGone)
 	maps.DeleteFunc(b.Refused, isGone)
+	for key, m := range b.Held {
+		if s.isSettled(m.Name) { // only the loss of the hidden directory leaves the backlog behind
+			delete(b.Held, key)
+			s.site.LeaveOut("markers lost", 1, "send the markers that the log names again")
+			s.site.Log.Warn("the hidden files of a held marker are gone; send it again", "marker", string(m.Path))
+		}
+	}
 	b.saved, s.backlog = saved, b
 	return b, nil
+}
+
+// removeHidden removes the hidden directory, the backlog and the ledger.
+func (s *store) removeHidden() error {
+	s.backlog = nil
+	return errors.Join(removeFile(s.hidden+backlogSuffix), removeFile(s.hidden+ledgerSuffix), os.RemoveAll(s.hidden))
 }
 
 func (s *store) hiddenPath(name string) string { return filepath.Join(s.hidden, name) }
 
 // track adds the versions that a token leaves unfinished or refuses, and removes those that it ends.
-func (s *store) track(b *backlog, t token) error {
+func (s *store) track(b *backlog, t token) {
 	for _, f := range t.Unfinished {
-		b.Unfinished[f.Name] = f
+		if exists(s.hiddenPath(f.Name)) { // before a repeated commit, a user may have removed it
+			b.Unfinished[f.Name] = f
+		}
 	}
 	for _, w := range t.Whole {
 		delete(b.Unfinished, w.Name)
@@ -91,19 +106,27 @@ func (s *store) track(b *backlog, t token) error {
 		delete(b.Unfinished, name)
 	}
 	for _, f := range t.Refused {
-		if err := setMark(s.hiddenPath(f.Name + droppedMark)); err != nil {
-			return s.describeError("note a refused file", string(f.Path), err)
-		}
-		b.refuse(f)
+		s.trackRefused(b, f)
 	}
-	return nil
 }
 
-// refuse adds a version that has a [droppedMark], if it is of OpenMSIStream.
-func (b *backlog) refuse(f hiddenFile) {
-	if isClocked(f.Name) {
-		f.Name += droppedMark
-		b.Refused[hashPath(string(f.Path))] = f
+// markRefused sets the [refusedMark] of a version, if it is of OpenMSIStream.
+func (s *store) markRefused(name string) error {
+	if !isClocked(name) {
+		return nil
+	}
+	return setMark(s.hiddenPath(name + refusedMark))
+}
+
+// trackRefused adds a version to the backlog if it has a [refusedMark].
+func (s *store) trackRefused(b *backlog, f hiddenFile) {
+	f.Name += refusedMark
+	key := hashPath(string(f.Path))
+	if other, ok := b.Refused[key]; exists(s.hiddenPath(f.Name)) && other.Name != f.Name {
+		if ok {
+			b.obsolete = append(b.obsolete, other.Name)
+		}
+		b.Refused[key] = f
 	}
 }
 
@@ -114,13 +137,14 @@ func (s *store) noteStored(ctx context.Context, b *backlog, files []File) error 
 		key := hashPath(f.Path)
 		if refused, ok := b.Refused[key]; ok && refused.Version <= f.Version {
 			delete(b.Refused, key)
+			b.obsolete = append(b.obsolete, refused.Name)
 		}
 		if m := b.Held[key]; m != nil && m.Version <= f.Version {
 			b.drop(m)
 		}
 	}
 	b.recheckAbove(files)
-	if err := s.waitForSpace(ctx, ledgerName, b.ledger.Sync); err != nil {
+	if err := s.waitForSpace(ctx, "the list of stored files", b.ledger.Sync); err != nil {
 		return s.describeError("note the stored files", "", err)
 	}
 	return nil
@@ -130,8 +154,8 @@ func (s *store) noteStored(ctx context.Context, b *backlog, files []File) error 
 func (s *store) save(ctx context.Context, b *backlog) error {
 	content, err := json.Marshal(b)
 	if err == nil && !bytes.Equal(content, b.saved) {
-		err = s.waitForSpace(ctx, backlogName, func() error {
-			return durable.WriteFile(s.hiddenPath(backlogName), content, 0o666)
+		err = s.waitForSpace(ctx, "the list of pending files", func() error {
+			return durable.WriteFile(s.hidden+backlogSuffix, content, 0o666)
 		})
 	}
 	if err != nil {

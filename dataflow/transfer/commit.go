@@ -19,6 +19,9 @@ const (
 	// droppedMark follows the name of a hidden file that was refused. A repeated commit knows by it
 	// that the file is gone but has not been stored.
 	droppedMark = ".dropped"
+	// refusedMark also follows the name of a refused file. It keeps a version of OpenMSIStream pending, until a later
+	// one is stored or a user removes the mark.
+	refusedMark = ".refused"
 	// guardMark follows the hash of a path whose first version was refused. A file at that path is not
 	// the sink's, so later versions must not replace it either.
 	guardMark = ".guarded"
@@ -65,9 +68,7 @@ func (s *store) commit(ctx context.Context, t token) (err error) {
 			return s.describeError("note a refused file", "", err)
 		}
 	}
-	if err := s.track(b, t); err != nil {
-		return err
-	}
+	s.track(b, t)
 
 	var files []wholeFile
 	for _, w := range t.Whole {
@@ -118,7 +119,7 @@ func (s *store) showAll(ctx context.Context, b *backlog, files []wholeFile) erro
 		if isStored {
 			dirs[filepath.Dir(f.Location)] = true
 		} else {
-			b.refuse(hiddenFile{w.Name, w.Path, w.Version, w.Size})
+			s.trackRefused(b, hiddenFile{w.Name, w.Path, w.Version, w.Size})
 		}
 		if isStored && f.Hash != nil {
 			stored = append(stored, f)
@@ -177,7 +178,7 @@ func (s *store) show(ctx context.Context, w wholeFile, f File, known spellings) 
 	if isGuarded {
 		err = setMark(guard)
 	}
-	return false, errors.Join(err, setMark(hidden+droppedMark))
+	return false, errors.Join(err, s.markRefused(w.Name), setMark(hidden+droppedMark))
 }
 
 // place moves a hidden file to its path, where it replaces an earlier version. It returns a reason if

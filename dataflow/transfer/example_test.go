@@ -113,6 +113,25 @@ func ExampleWhenStored() {
 	// Output: stored run1/a.txt
 }
 
+// The last chunk of the file never comes.
+func ExampleWhenPending() {
+	dir, _ := os.MkdirTemp("", "archive")
+	defer os.RemoveAll(dir)
+	dataflowtest.RunExample(func(g *dataflow.Graph) {
+		first := spectrum()[0]
+		first.Count, first.Size = first.Count+1, first.Size+1
+		chunks := dataflowtest.FromSlice(g, "chunks", []transfer.Chunk{first})
+		transfer.WriteDirectory(chunks, "archive", dir,
+			transfer.WhenPending(func(_ context.Context, pending []transfer.Pending) error {
+				for _, p := range pending {
+					fmt.Println("version", p.Version, "is incomplete")
+				}
+				return nil
+			}))
+	})
+	// Output: version 1 is incomplete
+}
+
 func ExampleSelection() {
 	selects, _ := transfer.Selection([]string{"*.txt"}, []string{"calibration/**"})
 	fmt.Println(selects("run1/a.txt"), selects("calibration/a.txt"))

@@ -167,8 +167,8 @@ func (s *store) readManifest(b *backlog, m *heldMarker) error {
 		})
 	}
 	if err != nil {
-		return fmt.Errorf("%w; if the manifest is lost or damaged, remove %q, and send the markers that have not "+
-			"arrived again", s.describeError("read the manifest of", string(m.Path), err), s.hiddenPath(backlogName))
+		return fmt.Errorf("%w; if it is damaged, remove %q and send the marker again",
+			s.describeError("read the manifest of", string(m.Path), err), s.hiddenPath(m.Name+manifestSuffix))
 	}
 
 	m.isLoaded = true

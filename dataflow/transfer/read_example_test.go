@@ -85,6 +85,21 @@ func ExampleWithdraw() {
 	// Output: 2024/run.log, bytes 0 to 8
 }
 
+// The log follows a manifest, which lists the other file of its directory.
+func ExampleMarkers() {
+	dataflowtest.RunExample(func(g *dataflow.Graph) {
+		chunks := transfer.ReadDirectory(g, "chunks", "testdata/lab",
+			transfer.Markers("*.log"), transfer.Settle(0), transfer.UntilEnd())
+		markers := dataflow.FilterMap(chunks, "markers", func(c transfer.Chunk) (string, bool) {
+			return fmt.Sprintf("%s, index %d", c.Path, c.Index), c.ManifestParts > 0
+		})
+		file.WriteLines(markers, "out", "-")
+	})
+	// Output:
+	// 2024/run.log, index -2
+	// 2024/run.log, index 0
+}
+
 func writeChunks(chunks dataflow.Stream[transfer.Chunk]) {
 	lines := dataflow.Map(chunks, "lines", func(c transfer.Chunk) string {
 		return fmt.Sprintf("%s, bytes %d to %d", c.Path, c.Offset, c.Offset+int64(len(c.Data)))

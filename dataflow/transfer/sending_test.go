@@ -76,6 +76,7 @@ type sending struct {
 	wakes    chan struct{}
 	opts     []dataflow.ReadOption[Chunk]
 	onWait   func(what string) // may be nil
+	newWatch func() scan.Watch // may be nil
 	began    time.Time         // of the clock of each attempt
 
 	end     context.CancelFunc
@@ -150,6 +151,9 @@ func (s *sending) start(checkpoint []operator.Committed) {
 	s.ctx, s.end = context.WithCancel(s.t.Context())
 	d := source(s.t, s.dir, s.wakes, s.opts...)
 	d.newWatch = func() scan.Watch { return &virtualWatch{wakes: s.wakes, now: s.began} }
+	if s.newWatch != nil {
+		d.newWatch = s.newWatch
+	}
 	if err := errors.Join(d.Resumes(checkpoint), d.Start(s.ctx, s.site())); err != nil {
 		s.t.Fatal(err)
 	}

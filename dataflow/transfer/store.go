@@ -130,8 +130,7 @@ func (s *store) Resource() string {
 // of the last attempt stay, because the source does not send their first chunks again.
 func (s *store) Recover(ctx context.Context, r operator.Recovery) error {
 	if r.Restored == 0 {
-		s.backlog = nil
-		if err := os.RemoveAll(s.hidden); err != nil {
+		if err := s.removeHidden(); err != nil {
 			return s.describeError("remove the unfinished files of an earlier run", "", err)
 		}
 	}
@@ -166,7 +165,7 @@ func (s *store) Forget(context.Context, operator.Recovery) error {
 	if err := errors.Join(removeFile(s.claim), durable.SyncDir(filepath.Dir(s.claim))); err != nil {
 		return err
 	}
-	err := os.RemoveAll(s.hidden)
+	err := s.removeHidden()
 	_ = os.Remove(filepath.Dir(s.hidden)) // fails if other flows use it
 	return err
 }

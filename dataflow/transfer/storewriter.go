@@ -114,7 +114,10 @@ func (w *storeWriter) finish(name string, p *piece, reason error) (file File, is
 		if isGuarded {
 			w.current.guard(file.Path)
 		}
-		return File{}, false, w.store.site.Refuse(*p, reason)
+		if err := w.store.site.Refuse(*p, reason); err != nil {
+			return File{}, false, err
+		}
+		return File{}, false, w.store.markRefused(name)
 	}
 
 	isMarker := p.Chunk.ManifestParts > 0

@@ -26,20 +26,20 @@ func groupOf(topic, place string) string {
 	return fmt.Sprintf("flyball-transfer-%x", sum[:8])
 }
 
-// commitLate is an option that must follow the others of a source. It makes a [lateSource] of it.
+// commitLate is an option that wraps a source in a [lateSource].
 func commitLate(r *dataflow.Reading[transfer.Chunk]) error {
-	committer, ok := operator.As[operator.Committer](r.Source)
+	committer, ok := operator.As[operator.Committer](r.Step.Source.Source)
 	if !ok {
 		return errors.New("the source commits no positions")
 	}
-	r.Source = &lateSource{Source: r.Source, committer: committer}
+	r.Step.Source.Source = &lateSource{Source: r.Step.Source.Source, committer: committer}
 	return nil
 }
 
 // A lateSource passes each call of Committed on with the next one. The sinks have then committed that checkpoint, so
 // the consumer group is never ahead of the files and of the reports about them.
 type lateSource struct {
-	dataflow.Source[transfer.Chunk]
+	operator.Source
 	committer operator.Committer
 
 	mu         sync.Mutex

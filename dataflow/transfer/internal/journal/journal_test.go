@@ -209,6 +209,7 @@ func TestNotes(t *testing.T) {
 	want := Entry{Path: "a b", Version: 7, Identity: 1 << 63, Digest: 5}
 	j := open(t, path)
 	add(t, j, 1, "c")
+	want.Kind = Send
 	j.Note(want)
 	j.Note(Entry{Path: "a b", Version: 6, Identity: 9})
 	for _, store := range []func() error{func() error { return j.Commit() }, func() error { return j.Compact(nil) }} {

@@ -1,0 +1,81 @@
+package transfer
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
+)
+
+// upload returns the chunks of OpenMSIStream for a content with a modification time, sent from some second on.
+func upload(content string, modified uint64, second int) []Chunk {
+	chunks := cutClocked("a", modified, []byte(content), 2)
+	for i := range chunks {
+		chunks[i].Sent = epoch.Add(time.Duration(second)*time.Second + time.Duration(i)*time.Millisecond)
+	}
+	return chunks
+}
+
+// TestLastUploadWins uploads contents with random modification times, and delivers their chunks in any order.
+func TestLastUploadWins(t *testing.T) {
+	long.Gate(t)
+	for seed := range uint64(long.Cases(5, 20, 1000)) {
+		r := rand.New(rand.NewPCG(seed, 6))
+		var chunks []Chunk
+		var last string
+		for i, n := 0, 2+r.IntN(4); i < n; i++ {
+			last = fmt.Sprintf("%0*d", 1+r.IntN(8), i)
+			next := upload(last, 1+r.Uint64N(4), i)
+			if i < n-1 && r.IntN(3) == 0 {
+				next = next[1:]
+			}
+			chunks = slices.Concat(chunks, next, next[:r.IntN(len(next)+1)])
+		}
+		r.Shuffle(len(chunks), func(i, j int) { chunks[i], chunks[j] = chunks[j], chunks[i] })
+		a := newArchive(t, r, nil)
+		a.receive(chunks)
+		if got := readTree(t, a.dir)["a"]; got != last || len(a.pending) > 0 {
+			t.Errorf("seed %d: got %q with %+v pending, want %q", seed, got, a.pending, last)
+		}
+	}
+}
+
+// TestRestoredBackup brings a content back with its old time, within one checkpoint.
+func TestRestoredBackup(t *testing.T) {
+	a := newArchive(t, nil, nil)
+	a.receive(upload("first", 10, 1), upload("second", 20, 2), upload("first", 10, 3), upload("first", 10, 4)[:1])
+	if got := readTree(t, a.dir)["a"]; got != "first" {
+		t.Errorf("got %q", got)
+	}
+	a.want("a", "")
+}
+
+// TestMissingChunk completes a file with a later upload after a touch, and gives another one up.
+func TestMissingChunk(t *testing.T) {
+	a := newArchive(t, nil, nil)
+	a.receive(upload("content", 10, 1)[1:])
+	a.want("", "a?")
+	a.receive(upload("content", 11, 2)[:1])
+	a.want("a", "")
+
+	a.receive(upload("other", 12, 3)[1:])
+	a.want("a", "a?")
+	must(t, os.Remove(a.pending[0].Location))
+	a.receive()
+	a.want("a", "")
+}
+
+func TestDroppedUploadIsPending(t *testing.T) {
+	a := newArchive(t, nil, nil)
+	a.drops = true
+	damaged := upload("content", 10, 1)
+	damaged[1].Data = []byte("??")
+	a.receive(damaged)
+	a.want("", "a!")
+	a.receive(upload("content", 11, 2))
+	a.want("a", "")
+}
