@@ -31,6 +31,8 @@ type piece struct {
 	IsLate bool
 	// Outdated holds the versions whose chunks are no longer needed.
 	Outdated []versionID
+	// IsRepeat says that the version has the content of the complete one, so nothing is missing while it lacks chunks.
+	IsRepeat bool
 	// Final is the version under which a whole file is stored, if that is not the one of its hidden file.
 	Final uint64
 	// IsReleased says that the piece has no data, and stands for a marker that [Files] has held.
@@ -129,7 +131,7 @@ func (a *assembler) Process(c *dataflow.Context[string, piece], k Chunk) error {
 	if sent := spanOf(&k); sent.isKnown() {
 		p.Count, p.Sent, k.Version = k.Count, p.Sent.join(sent), id.Version
 	}
-	out := piece{Chunk: k, IsFirst: !isOpen, IsNew: !found}
+	out := piece{Chunk: k, IsFirst: !isOpen, IsNew: !found, IsRepeat: id.Content != 0 && id.Content == complete.Content}
 	err = checkChunk(&k)
 	if err == nil {
 		err = a.add(&p, &k)

@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"errors"
+	"maps"
 
 	"github.com/flyball-stream/flyball/dataflow"
 )
@@ -39,6 +40,9 @@ func (s span) join(other span) span {
 	return s
 }
 
+// distance returns the time between two spans.
+func (s span) distance(other span) int64 { return max(0, s.First-other.Last, other.First-s.Last) }
+
 // precedes reports whether a version is older than another. Their IDs decide unless both spans are known.
 func precedes(id versionID, s span, otherID versionID, other span) bool {
 	switch {
@@ -60,28 +64,49 @@ func (a *assembler) identify(
 		return id, id.Version < complete.Version || id == complete, nil
 	}
 
-	taken := map[versionID]bool{}
-	for other, p := range a.open.All(c) {
-		// The time may differ, if the file was touched before its sender resumed.
-		if other.Content == id.Content && p.Count == k.Count || other == id && p.Count == 0 {
-			return other, false, nil
-		}
-		taken[other] = true
-	}
 	completeSent, err := a.sent.Get(c)
-	if id.Content == complete.Content && id.Version <= complete.Version {
-		return complete, true, err
+	if err != nil {
+		return id, false, err
 	}
-	if err != nil || precedes(id, sent, complete, completeSent) {
-		return id, true, err
+	isSentAgain := completeSent.isKnown() && completeSent.Last < sent.First
+	if id.Content == complete.Content && id.Version <= complete.Version && !isSentAgain {
+		return complete, true, nil
+	}
+	open := maps.Collect(a.open.All(c))
+	if other, ok := findUpload(open, k); ok {
+		return other, false, nil
+	}
+	if precedes(id, sent, complete, completeSent) {
+		return id, true, nil
 	}
 
 	// Versions of stored files must grow, and no hidden file may get the name of an earlier one.
 	id.Version = max(id.Version, complete.Version+1)
-	for taken[id] {
+	for open[id].Received > 0 {
 		id.Version++
 	}
 	return id, false, nil
+}
+
+// findUpload returns the open version that a chunk continues. That is the nearest one with its content, whatever its
+// modification time, because a file may be touched before its sender resumes. But a chunk that this version has already
+// begins a new one if another content was sent between them.
+func findUpload(open map[versionID]progress, k *Chunk) (nearest versionID, found bool) {
+	id, sent := versionOf(k), spanOf(k)
+	for other, p := range open {
+		isSame := other.Content == id.Content && p.Count == k.Count || other == id && p.Count == 0
+		if isSame && (!found || p.Sent.distance(sent) < open[nearest].Sent.distance(sent)) {
+			nearest, found = other, true
+		}
+	}
+	if p := open[nearest]; found && p.Sent.isKnown() && p.has(k.Index) {
+		for _, between := range open {
+			if p.Sent.Last < between.Sent.First && between.Sent.Last < sent.First {
+				return id, false
+			}
+		}
+	}
+	return nearest, found
 }
 
 // setComplete records the latest version that is complete or refused.

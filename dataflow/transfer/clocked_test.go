@@ -54,6 +54,22 @@ func TestRestoredBackup(t *testing.T) {
 	a.want("a", "")
 }
 
+// TestRestoredBackupInBacklog reads one partition after the other. OpenMSIStream's key has the number of the chunk.
+func TestRestoredBackupInBacklog(t *testing.T) {
+	first, second, third := upload("aaaa", 10, 1), upload("bbbb", 20, 2), upload("aaaa", 10, 3)
+	for _, chunks := range [][]Chunk{
+		{first[0], second[0], third[0], first[1], second[1], third[1]},
+		slices.Concat(first, third, second),
+		slices.Concat(first, third[:1], second, third[1:]),
+	} {
+		a := newArchive(t, nil, nil)
+		a.receive(chunks)
+		if got := readTree(t, a.dir)["a"]; got != "aaaa" || len(a.pending) > 0 {
+			t.Errorf("got %q with %+v pending", got, a.pending)
+		}
+	}
+}
+
 // TestMissingChunk completes a file with a later upload after a touch, and gives another one up.
 func TestMissingChunk(t *testing.T) {
 	a := newArchive(t, nil, nil)
@@ -76,6 +92,6 @@ func TestDroppedUploadIsPending(t *testing.T) {
 	damaged[1].Data = []byte("??")
 	a.receive(damaged)
 	a.want("", "a!")
-	a.receive(upload("content", 11, 2))
+	a.receive(upload("content", 10, 2))
 	a.want("a", "")
 }

@@ -88,7 +88,9 @@ func (w *storeWriter) write(ctx context.Context, p *piece) (file File, isWhole b
 		if reason != nil {
 			w.failed[name] = reason
 		}
-		w.current.leaveUnfinished(name, &p.Chunk)
+		if !p.IsRepeat {
+			w.current.leaveUnfinished(name, &p.Chunk)
+		}
 		return File{}, false, nil
 	}
 	return w.finish(name, p, reason)

@@ -28,9 +28,10 @@
 // up to 15 minutes. After a longer outage during a commit, it needs a new -state directory and sends all files again. A
 // receiver keeps the first chunks of a file that was renamed on the way, and status lists it as incomplete.
 //
-// A receiver with -openmsi takes a file with the stored content and no later modification time for a repetition. To
-// store it again, touch it before the upload. The receiver commits its positions to the consumer group
-// flyball-transfer-HASH, which status reads.
+// A receiver with -openmsi orders the uploads of a file by the times of their records. If a content is uploaded twice
+// with another one between, and the receiver reads their chunks interleaved, it may keep the one between. It commits
+// its positions to the consumer group flyball-transfer-HASH, which status reads. Files that were incomplete under
+// release 0.5.0 are listed only after their next chunk.
 //
 // Each marker is sent with a list of all files below its directory, so -marker does not suit a directory with a marker
 // for each file. With -bucket, a marker does not wait for an object that the store refuses under -drop, or loses under

@@ -65,7 +65,7 @@ func explain(end side, isOpenMSI bool, p transfer.Pending) waiting {
 			"marker itself again"
 	case p.IsRefused:
 		w.Reason = "the file was dropped, for a reason that is in the receiver's log"
-		w.Remedy = "remove the cause, then touch the file at the sender and upload it again" + giveUp
+		w.Remedy = "remove the cause, and upload the file again" + giveUp
 	case isOpenMSI:
 		w.Reason, w.Remedy = "chunks are missing", "if they do not come, upload the file again"+giveUp
 	default:

@@ -36,8 +36,9 @@ func hashFirst(content []byte, chunks []transfer.Chunk) []transfer.Chunk {
 // A program is a process of OpenMSIStream that the test has started.
 type program struct {
 	*exec.Cmd
-	input io.WriteCloser
-	lines chan string // of its output; closed at its end
+	config string // path of its configuration file
+	input  io.WriteCloser
+	lines  chan string // of its output; closed at its end
 }
 
 // startProgram starts a program of OpenMSIStream. Its virtual environment is in $OPENMSISTREAM.
@@ -65,7 +66,7 @@ value.deserializer = DataFileChunkDeserializer
 	}
 
 	args = append(args, "--config", config, "--topic_name", topic.Name, "--logger_stream_level", "debug", dir)
-	p := &program{Cmd: exec.CommandContext(t.Context(), filepath.Join(venv, "bin", name), args...)}
+	p := &program{Cmd: exec.CommandContext(t.Context(), filepath.Join(venv, "bin", name), args...), config: config}
 	input, err := p.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
