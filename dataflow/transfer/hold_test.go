@@ -373,7 +373,8 @@ func TestFilesEmitsMarkersLater(t *testing.T) {
 			mu.Lock()
 			defer mu.Unlock()
 			content, _ := os.ReadFile(f.Location)
-			if got = append(got, string(content)); f.Path == "done" {
+			got = append(got, string(content))
+			if f.Path == "done" {
 				close(ended)
 			}
 			return f.Path

@@ -100,6 +100,20 @@ func ExampleMarkers() {
 	// 2024/run.log, index 0
 }
 
+// All files are quiet, so the source holds no marker.
+func ExampleWhenHeld() {
+	dataflowtest.RunExample(func(g *dataflow.Graph) {
+		chunks := transfer.ReadDirectory(g, "chunks", "testdata/lab",
+			transfer.Markers("*.log"), transfer.Settle(0), transfer.UntilEnd(),
+			transfer.WhenHeld(func(_ context.Context, held []transfer.Pending) error {
+				fmt.Println("held markers:", len(held))
+				return nil
+			}))
+		dataflowtest.Collect(chunks, "out")
+	})
+	// Output: held markers: 0
+}
+
 func writeChunks(chunks dataflow.Stream[transfer.Chunk]) {
 	lines := dataflow.Map(chunks, "lines", func(c transfer.Chunk) string {
 		return fmt.Sprintf("%s, bytes %d to %d", c.Path, c.Offset, c.Offset+int64(len(c.Data)))
