@@ -155,7 +155,7 @@ func (a *assembler) Process(c *dataflow.Context[string, piece], k Chunk) error {
 	return errors.Join(err, a.endVersion(c, id, p.Sent, complete, out))
 }
 
-// slotOf returns the number of a chunk in the progress of its version. The parts of a manifest follow the file's chunks.
+// slotOf returns the number of a chunk in the progress of its version. The parts of a manifest come last.
 func slotOf(k *Chunk) int {
 	if i, ok := k.part(); ok {
 		return k.Count + i

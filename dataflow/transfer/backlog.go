@@ -26,7 +26,7 @@ const (
 )
 
 // A backlog has the versions that commits know of and have not stored. It is a JSON file, not keyed
-// state, because only a commit knows what it has stored. A repeated commit leaves it as it is.
+// state, because only a commit knows the stored files. A repeated commit leaves it as it is.
 type backlog struct {
 	Unfinished map[string]hiddenFile  `json:",omitempty"` // by name
 	Refused    map[string]hiddenFile  `json:",omitempty"` // by the hash of the path
@@ -195,7 +195,8 @@ func (s *store) report(ctx context.Context, b *backlog) error {
 		all = append(all, m.pending())
 	}
 	slices.SortFunc(all, func(a, b Pending) int {
-		return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Version, b.Version), cmp.Compare(a.Location, b.Location))
+		return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Version, b.Version),
+			cmp.Compare(a.Location, b.Location))
 	})
 
 	if reflect.DeepEqual(all, b.reported) {

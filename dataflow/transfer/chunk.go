@@ -70,7 +70,8 @@ func (k Chunk) String() string {
 		return fmt.Sprintf("withdrawal of file %q, version %d", k.Path, k.Version)
 	}
 	if i, ok := k.part(); ok {
-		return fmt.Sprintf("part %d of %d of the manifest of file %q, version %d", i+1, k.ManifestParts, k.Path, k.Version)
+		return fmt.Sprintf("part %d of %d of the manifest of file %q, version %d",
+			i+1, k.ManifestParts, k.Path, k.Version)
 	}
 	return fmt.Sprintf("chunk %d of %d of file %q, version %d", k.Index+1, k.Count, k.Path, k.Version)
 }

@@ -15,7 +15,7 @@ import (
 // A span says when the chunks of a version were sent, in milliseconds since 1970. The zero span is unknown.
 type span struct {
 	First, Last int64
-	// Stated is the Version in the chunks. That of the version's ID may be greater.
+	// Stated is the Version in the chunks. The version's ID may have a greater one.
 	Stated uint64
 }
 

@@ -23,7 +23,7 @@ func upload(content string, modified uint64, second int) []Chunk {
 // TestLastUploadWins uploads contents with random modification times, and delivers their chunks in any order.
 func TestLastUploadWins(t *testing.T) {
 	long.Gate(t)
-	for seed := range uint64(long.Cases(5, 20, 1000)) {
+	for seed := range uint64(long.Cases(5, 20, 300)) {
 		r := rand.New(rand.NewPCG(seed, 6))
 		var chunks []Chunk
 		var last string

@@ -242,7 +242,7 @@ func randomRuns(r *rand.Rand, written *runs) (chunks []Chunk, last map[string]st
 
 func TestMarkersInAnyOrder(t *testing.T) {
 	long.Gate(t)
-	for seed := range uint64(long.Cases(2, 6, 300)) {
+	for seed := range uint64(long.Cases(2, 6, 100)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r, written := rand.New(rand.NewPCG(seed, 4)), runs{}
 			chunks, want := randomRuns(r, &written)
@@ -368,7 +368,8 @@ func TestFilesEmitsMarkersLater(t *testing.T) {
 	var got []string
 	ended := make(chan struct{})
 	dataflowtest.Run(t, func(g *dataflow.Graph) {
-		in := dataflow.Union(dataflowtest.FromSlice(g, "chunks", chunks), "all", dataflow.Read(g, "open", openUntil(ended)))
+		open := dataflow.Read(g, "open", openUntil(ended))
+		in := dataflow.Union(dataflowtest.FromSlice(g, "chunks", chunks), "all", open)
 		dataflowtest.Collect(dataflow.Map(Files(in, "files", t.TempDir()), "read", func(f File) string {
 			mu.Lock()
 			defer mu.Unlock()

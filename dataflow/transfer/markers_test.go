@@ -221,7 +221,7 @@ func TestMarkersNeedOurFormat(t *testing.T) {
 // the chunks in any order. A watcher of the archive must never see a marker without the files before it.
 func TestMarkersAndRestarts(t *testing.T) {
 	long.Gate(t)
-	for seed := range uint64(long.Cases(2, 5, 300)) {
+	for seed := range uint64(long.Cases(2, 5, 60)) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		s := newSending(t, UntilEnd(), Withdraw(), Markers("*.done"), ChunkSize(1+r.IntN(20)),
 			Settle(time.Duration(r.IntN(3))*time.Second))

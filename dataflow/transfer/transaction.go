@@ -13,7 +13,7 @@ import (
 type transaction struct {
 	store      *store
 	touched    map[string]bool       // hidden files with new data
-	unfinished map[string]hiddenFile // those of them that lack chunks, by name
+	unfinished map[string]hiddenFile // touched versions that lack chunks, by name
 	token      token
 	failure    error // error of a sync, after which the system may have dropped the data
 }

@@ -85,7 +85,7 @@ func newSurvey(entries []entry) *survey {
 	return s
 }
 
-// hasBothEnds reports whether there are receivers, and senders for those that need reports of them.
+// hasBothEnds reports whether there are receivers and senders. Receivers with -openmsi need no sender.
 func (s *survey) hasBothEnds() bool {
 	var hasSender, hasReceiver, needsSender bool
 	for _, end := range s.Ends {

@@ -23,7 +23,7 @@ type Sending struct {
 	Prefix  string        `help:"directory at the receivers, if several senders use the topic, such as scope1"`
 	Include []string      `help:"patterns of files to send, such as *.tif,raw/**; default all"`
 	Exclude []string      `help:"patterns of files to leave out"`
-	Marker  []string      `help:"patterns of marker files, such as CopyComplete.txt, which arrive after their directory"`
+	Marker  []string      `help:"patterns of marker files, which arrive after all others in their directory"`
 	Hidden  bool          `help:"also send hidden and unfinished files, such as .zarray and a.tmp"`
 	Settle  time.Duration `default:"3s" want:"0 or more" help:"send a file when it has not changed for this time"`
 	NewOnly bool          `help:"leave out files that are there at the first start"`
