@@ -29,8 +29,10 @@ type payment struct {
 	Holder         string
 }
 
-// holder makes the state of an account large.
-var holder = strings.Repeat("name and address ", 15)
+// holderOf returns the text that makes the state of an account large.
+func holderOf(account int64) string {
+	return strings.Repeat(fmt.Sprintf("customer %07d, ", account), 16)
+}
 
 // balance adds up the payments of an account, and keeps its holder.
 var balance = agg.Of2(agg.First[payment](), agg.Sum(func(p payment) int64 { return p.Cents }),
@@ -39,7 +41,7 @@ var balance = agg.Of2(agg.First[payment](), agg.Sum(func(p payment) int64 { retu
 // paymentAt returns payment i. Only an account's second payment is negative.
 func paymentAt(i int64) payment {
 	if i < accounts {
-		return payment{i, i%1000 + 1, holder}
+		return payment{i, i%1000 + 1, holderOf(i)}
 	}
 	return payment{(i - accounts) * stride, -2000, ""}
 }
@@ -94,7 +96,8 @@ func checkOverdrawn(output []byte) error {
 	want := map[int64]payment{}
 	for i := range int64(revisits) {
 		again := paymentAt(accounts + i)
-		want[again.Account] = payment{again.Account, paymentAt(again.Account).Cents + again.Cents, holder}
+		first := paymentAt(again.Account)
+		want[first.Account] = payment{first.Account, first.Cents + again.Cents, first.Holder}
 	}
 	for line := range bytes.Lines(output) {
 		var row payment
