@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -34,6 +35,7 @@ func TestMarkerAfterExpiredData(t *testing.T) {
 	l.write("run/m\xfcller", "has no name in UTF-8")
 	l.run(1, up(), `"s/run/done" at up`, "changing or unreadable", "-exclude")
 	l.run(0, status(), `"s/run/done" at up`, "changing or unreadable", "-exclude")
+	l.run(1, l.up("-prefix", "s", "-exclude", "m*ller"), `has run with -marker "done"`, "give that flag again")
 	l.run(0, up("-exclude", "m*ller"))
 
 	const held = `the marker waits for files that have not been stored: "s/run/data"`
@@ -49,6 +51,25 @@ func TestMarkerAfterExpiredData(t *testing.T) {
 	l.run(0, status("-check"))
 	if !l.has("s/run/done") || !l.has("s/run/data") {
 		t.Error("a file is missing")
+	}
+}
+
+// TestMarkersCanBeGivenUp follows the second remedy of a sender that lacks its flag -marker.
+func TestMarkersCanBeGivenUp(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.run(0, l.up("-marker", "done"))
+	l.write("run/done", "")
+	refusal := l.run(1, l.up())
+	path := regexp.MustCompile(`remove "([^"]+)"`).FindStringSubmatch(refusal)
+	if path == nil || os.Remove(path[1]) != nil {
+		t.Fatalf("the refusal names no file that can be removed: %s", refusal)
+	}
+
+	l.run(0, l.up())
+	l.run(0, l.down())
+	if !l.has("run/done") {
+		t.Error("the former marker has not arrived")
 	}
 }
 

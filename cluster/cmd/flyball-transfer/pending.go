@@ -56,13 +56,13 @@ func explain(end side, isOpenMSI bool, p transfer.Pending) waiting {
 	switch {
 	case p.IsHeld && end.program == "up":
 		w.Reason = "the marker waits for files that are changing or unreadable: " + listAwaited(p)
-		w.Remedy = "if they stay so, make them readable, or leave them out with -exclude"
+		w.Remedy = "it follows when they are quiet; make unreadable ones readable, or restart the sender with -exclude"
 	case p.IsHeld && p.Awaited == 0:
 		w.Reason, w.Remedy = "the marker follows with the next checkpoint", "keep the receiver running"
 	case p.IsHeld:
 		w.Reason = "the marker waits for files that have not been stored: " + listAwaited(p)
-		w.Remedy = "if they do not come, send them with up -resend or -again; if they are gone for good, send the " +
-			"marker itself again"
+		w.Remedy = "if they do not come, remove any cause in the receiver's log, and restart the sender as " +
+			"up -resend with its other flags; if they are gone for good, add -again with the marker's name instead"
 	case p.IsRefused:
 		w.Reason = "the file was dropped, for a reason that is in the receiver's log"
 		w.Remedy = "remove the cause, and upload the file again" + giveUp

@@ -3,9 +3,11 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/durable"
@@ -22,6 +24,29 @@ func (startup) Replayable() bool                                    { return tru
 
 func (startup) Open(context.Context, operator.Split, []byte) (dataflow.Reader[entry], error) {
 	return nil, errors.New("the source has no splits")
+}
+
+// checkMarkers refuses a run without markers on a state that has had some. That run would send the markers that earlier
+// ones have held, and later ones, before their data.
+func checkMarkers(site operator.Site, patterns []string) error {
+	const name = "markers"
+	if len(patterns) > 0 {
+		return warnIfChanged(site, name, fmt.Sprintf("-marker %q", strings.Join(patterns, ",")),
+			"files that are no longer markers may arrive before their data")
+	}
+	dir, err := site.Dir()
+	if err != nil {
+		return err
+	}
+	path := filepath.Join(dir, name)
+	flag, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return operator.Permanent(fmt.Errorf("this sender has run with %s, and without it a marker could arrive before its "+
+		"data; give that flag again or, to stop holding markers, remove %q", flag, path))
 }
 
 // warnIfChanged logs a warning if some flags had other values in the last run.

@@ -98,6 +98,9 @@ func (p Sending) reportHeld(ctx context.Context, held []transfer.Pending) error 
 
 // start is called at the start of each attempt.
 func (p Sending) start(site operator.Site) error {
+	if err := checkMarkers(site, p.Marker); err != nil {
+		return err
+	}
 	single.begin(p.Once)
 	values := fmt.Sprintf("-topic %s -prefix %q -encrypt %q -openmsi=%t", p.Topic, p.Prefix, p.Encrypt, p.OpenMSI)
 	return warnIfChanged(site, "destination", values, "the changed flags apply only to new and changed files; "+
