@@ -1,15 +1,19 @@
 package command
 
 import (
+	"context"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
 func TestSplit(t *testing.T) {
@@ -69,8 +73,10 @@ func TestFlagPositions(t *testing.T) {
 // the next node, and later requests go to that node first.
 func TestNextNodeIsAsked(t *testing.T) {
 	var asked atomic.Int64
-	broken := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
-		asked.Add(1)
+	broken := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/ListJobs") {
+			asked.Add(1)
+		}
 		panic(http.ErrAbortHandler)
 	}))
 	defer broken.Close()
@@ -82,5 +88,22 @@ func TestNextNodeIsAsked(t *testing.T) {
 	}
 	if n := asked.Load(); n != 1 {
 		t.Errorf("the broken node was asked %d times, want once", n)
+	}
+}
+
+// TestFrozenNodeIsPassed lists a node whose kernel accepts connections that nothing reads, behind one that is down.
+func TestFrozenNodeIsPassed(t *testing.T) {
+	t.Parallel()
+	frozen, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer frozen.Close()
+
+	c := &connection{To: []string{port.Reserve(t), frozen.Addr().String(), startNode(t)}}
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	if _, err := ask(ctx, c, api.ListJobs, &nodev1.ListJobsRequest{}); err != nil {
+		t.Fatal(err)
 	}
 }

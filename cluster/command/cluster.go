@@ -41,6 +41,8 @@ type connection struct {
 	token string       // the value of Token
 	urls  []string     // of the nodes; the one that has answered last is the first
 
+	isProbed bool // postponeSilent has ordered the URLs
+
 	alone bool   // the other end is a program that runs without a cluster and has no default port
 	mount string // the path in the address of such a program, until findMount has tried it
 }
@@ -176,6 +178,9 @@ func ask[Q, A any](
 	if c.mount != "" {
 		c.findMount(ctx, token)
 	}
+	if !c.isProbed {
+		c.postponeSilent(ctx, token)
+	}
 	for i, url := range c.urls {
 		client := apiserver.NewClient(c.http, url, token)
 		a, err = method(client, ctx, q)
@@ -208,6 +213,29 @@ func ask[Q, A any](
 		err = fmt.Errorf("%w; check that it runs with -http", err)
 	}
 	return a, err
+}
+
+// postponeSilent puts the nodes last that accept a connection but do not answer, such as frozen ones. A timeout on the
+// request itself would not do, because some requests take minutes, and some must not be repeated.
+func (c *connection) postponeSilent(ctx context.Context, token connect.ClientOption) {
+	c.isProbed = true
+	var refusing, silent []string
+	rest := c.urls
+	for ; len(rest) > 1; rest = rest[1:] {
+		probing, cancel := context.WithTimeout(ctx, dialTime)
+		answers := isServer(probing, apiserver.NewClient(c.http, rest[0], token))
+		isSilent := probing.Err() != nil
+		cancel()
+		if answers {
+			break
+		}
+		if isSilent {
+			silent = append(silent, rest[0])
+		} else {
+			refusing = append(refusing, rest[0])
+		}
+	}
+	c.urls = slices.Concat(refusing, rest, silent)
 }
 
 // findMount adds the path of a program's address to its URL, because a service may have the handler there. It leaves

@@ -291,7 +291,8 @@ func (s *survey) notes(copies []*nodev1.StateCopy) (all []string) {
 		}
 	}
 	if !s.isConfirmed {
-		all = append(all, "no quorum has confirmed the latest checkpoint, so it is unknown which copies are up to date")
+		all = append(all, "no quorum has confirmed the latest checkpoint, so it is unknown which copies are up to date, "+
+			"and this node's view of the job may be outdated")
 	}
 	if silent := s.silent(); silent != nil {
 		all = append(all, "no answer from "+strings.Join(silent, ", ")+", which may have further copies")
