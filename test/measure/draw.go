@@ -52,11 +52,11 @@ type Line struct {
 	Width float64
 }
 
-// LineOf returns a line through values that are a step apart. The first is one step after 0.
-func LineOf(name string, color Color, step float64, values []float64) Line {
+// LineOf returns a line through values at 1, 2, 3 and so on.
+func LineOf(name string, color Color, values []float64) Line {
 	l := Line{Name: name, Y: values, Color: color, Width: 2}
 	for i := range values {
-		l.X = append(l.X, float64(i+1)*step)
+		l.X = append(l.X, float64(i+1))
 	}
 	return l
 }

@@ -58,7 +58,7 @@ func (p *Program[T, R]) Main(command func(context.Context) error) {
 	if p.order != "" {
 		command = func(ctx context.Context) error { return runOrder[T](ctx, p.order, os.Stdout) }
 	} else if isDemo {
-		command = func(ctx context.Context) error { return p.Demo(ctx, demo.New(os.Stdout, os.Stderr, p.out)) }
+		command = func(ctx context.Context) error { return demo.Run(ctx, p.out, p.Demo) }
 	}
 	if err := command(ctx); err != nil {
 		fmt.Fprintln(os.Stderr, "measure:", err)

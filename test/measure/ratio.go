@@ -43,5 +43,6 @@ func (r Ratio) Sentence(with, quantity string) string {
 		return fmt.Sprintf("With %s, %s differs no more than the runs without it differ from each other. So this "+
 			"run shows neither a gain nor a loss; try again on a quiet machine.", with, quantity)
 	}
-	return fmt.Sprintf("With %s, %s is %s times as high.", with, quantity, r.Spread.Cell(1, 2))
+	return fmt.Sprintf("With %s, %s is %s times as high, by the ratios within each pair of runs.",
+		with, quantity, r.Spread.Cell(1, 2))
 }

@@ -20,8 +20,8 @@ func (s *survey) demonstrate(ctx context.Context, show *demo.Show) error {
 	show.Title("TrioStat: each node estimates its own load")
 	show.Say("Four nodes match points with 1,000 areas. The points are the epicenters of a week of real "+
 		"earthquakes, so a few regions get most of them. A node waits %v for each point, which lets four of them "+
-		"fit on a small machine. Two such clusters run side by side: one keeps a quarter of the map on each node, "+
-		"and one moves regions by the nodes' estimates (-balance on).", t.Service)
+		"fit on a small machine. Two such clusters run side by side, as a pair. In one, a static grid gives each "+
+		"node a quarter of the map. The other moves regions by the nodes' own estimates (-balance on).", t.Service)
 
 	var results []result
 	for pair := range uint64(demoPairs) {
@@ -50,8 +50,8 @@ func (s *survey) demonstrate(ctx context.Context, show *demo.Show) error {
 	for _, r := range results {
 		moves, served = moves+r.Moves, served+r.Tally.Posts
 	}
-	show.Say("%s It has moved regions %d times while it was measured. The nodes' estimates were off by %.0f %% of "+
-		"the load that they really had, and statistics were %.3f %% of the bytes between them.",
+	show.Say("%s It has moved regions %d times while it was measured. The nodes' estimates of their loads were "+
+		"within %.0f %% of the truth on average; a busy machine makes them worse. Statistics were %.3f %% of the bytes between them.",
 		measure.RatioOf(moving, static).Sentence("balancing", "the throughput"), moves,
 		estimates[0].of(all, true), estimates[len(estimates)-1].of(all, true))
 	show.Checked("none of %d points was matched twice or left out, and no job has restarted.", served)

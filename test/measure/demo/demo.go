@@ -8,13 +8,18 @@
 package demo
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/flyball-stream/flyball/actors/meter"
 )
 
 // width is the number of columns at which paragraphs are wrapped.
@@ -32,9 +37,35 @@ func New(out, progress io.Writer, dir string) *Show {
 	return &Show{out: out, progress: progress, dir: dir, began: time.Now()}
 }
 
-// Title prints a heading.
+// Title prints a heading, and a warning if the machine is busy.
 func (s *Show) Title(text string) {
 	fmt.Fprintf(s.out, "\n%s\n%s\n", text, strings.Repeat("═", utf8.RuneCountInString(text)))
+	if free, isKnown := freeCPUs(); isKnown && free < 1.5 {
+		s.Say("Only %.1f CPUs are free, and this needs two. Its results will be right, but its measurements may not.", free)
+	}
+}
+
+// freeCPUs watches the machine for half a second, and returns the number of CPUs that were idle.
+func freeCPUs() (free float64, isKnown bool) {
+	busyBefore, allBefore := meter.MachineTime()
+	time.Sleep(500 * time.Millisecond)
+	busy, all := meter.MachineTime()
+	if all == allBefore {
+		return 0, false
+	}
+	return float64(runtime.NumCPU()) * (1 - float64(busy-busyBefore)/float64(all-allBefore)), true
+}
+
+// Run runs a demonstration that saves its pictures in dir.
+func Run(ctx context.Context, dir string, demonstrate func(context.Context, *Show) error) error {
+	if _, err := os.Stat("go.work"); err != nil {
+		return fmt.Errorf("%w; run this command at the top of the repository, where it finds its data", err)
+	}
+	err := demonstrate(ctx, New(os.Stdout, os.Stderr, dir))
+	if ctx.Err() != nil {
+		return errors.New("interrupted")
+	}
+	return err
 }
 
 // Say prints a paragraph.

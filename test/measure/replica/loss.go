@@ -88,7 +88,8 @@ func (l *loss) play(ctx context.Context, show *demo.Show, copies int) error {
 		return err
 	}
 	if copies > 0 {
-		if err := l.quote(ctx, show, "With -copies 1, before the loss:", "job", "counts"); err != nil {
+		const introduction = "With -copies 1, before the loss. Some copies may already have the next checkpoint:"
+		if err := l.quote(ctx, show, introduction, "job", "counts"); err != nil {
 			return err
 		}
 	}
@@ -108,7 +109,7 @@ func (l *loss) play(ctx context.Context, show *demo.Show, copies int) error {
 	if err := l.awaitStall(ctx); err != nil {
 		return err
 	}
-	if err := l.quote(ctx, show, "With -copies 0, the job cannot go on:", "jobs"); err != nil {
+	if err := l.quote(ctx, show, "With -copies 0, the job waits for the state of the lost node:", "jobs"); err != nil {
 		return err
 	}
 	return l.check()

@@ -25,7 +25,7 @@ import (
 func main() {
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	err := demonstrate(ctx, demo.New(os.Stdout, os.Stderr, filepath.Join("out", "transfer")))
+	err := demo.Run(ctx, filepath.Join("out", "transfer"), demonstrate)
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "transfer:", err)
@@ -82,7 +82,7 @@ func build(ctx context.Context, dir string) (string, error) {
 	path := filepath.Join(dir, "flyball-transfer")
 	out, err := exec.CommandContext(ctx, "go", "build", "-o", path, "./cluster/cmd/flyball-transfer").CombinedOutput()
 	if err != nil {
-		return "", fmt.Errorf("build flyball-transfer: %w: %s; run this command at the top of the repository", err, out)
+		return "", fmt.Errorf("build flyball-transfer: %w: %s", err, out)
 	}
 	return path, nil
 }

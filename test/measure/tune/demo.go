@@ -62,15 +62,23 @@ func demonstrate(ctx context.Context, show *demo.Show) error {
 		demo.Line{Label: "as started", Values: fixed.latency}, demo.Line{Label: "-tune on", Values: tuned.latency})
 	show.Lines("Tasks that write to the service", func(n float64) string { return fmt.Sprintf("%.0f", n) },
 		demo.Line{Label: "-tune on", Values: tuned.tasks})
-	show.Say("In the last second, a record took %.2f s with the tuner and %.1f s without. The tuner has made %d "+
-		"trials, and has kept these changes:", last(tuned.latency), last(fixed.latency), tuned.status.Counts.Trials)
-	var steps []string
+	show.Say("In the last second, a record took %.2f s with the tuner and %.1f s without. The tuner has kept these "+
+		"changes. While it catches up, the job reads faster than its input arrives; linger is the time for which a "+
+		"batch may wait to fill.", last(tuned.latency), last(fixed.latency))
+	var kept, rejected []string
 	for _, step := range tuned.status.Steps {
-		steps = append(steps, fmt.Sprintf("after %2.0f s: %v", step.At.Sub(tuned.began).Seconds(), step))
+		kept = append(kept, fmt.Sprintf("after %2.0f s: %v", step.At.Sub(tuned.began).Seconds(), step))
 	}
-	show.List(steps...)
-	show.Say("Its status at the end: %s. Its search for smaller gains, by simultaneous perturbation, takes minutes; "+
-		"see docs/background/tuning.md.", tuned.status.Doing)
+	for _, trial := range tuned.status.Rejections {
+		rejected = append(rejected, fmt.Sprintf("after %2.0f s: %v", trial.At.Sub(tuned.began).Seconds(), trial))
+	}
+	show.List(kept...)
+	if rejected != nil {
+		show.Say("It has tried these, and taken them back:")
+		show.List(rejected...)
+	}
+	show.Say("It goes on comparing settings in turns, which the chart of tasks may show. Finding the last few " +
+		"percent takes minutes; see docs/background/tuning.md.")
 	if err := show.Picture("demo.svg", latencyPicture(fixed, tuned).Draw); err != nil {
 		return err
 	}
@@ -124,11 +132,10 @@ func (r *demoRun) run(ctx context.Context, mode tune.Mode, sampled func()) error
 
 func latencyPicture(fixed, tuned demoRun) measure.Picture {
 	return measure.Picture{
-		Title: "Latency in seconds, and the tasks of the tuned job", Axis: "seconds", Width: 860, Height: 340, Left: 110,
+		Title: "Mean latency in seconds", Axis: "seconds since the start", Width: 860, Height: 340, Left: 110,
 		Lines: []measure.Line{
-			measure.LineOf("as started", measure.Red, 1, fixed.latency),
-			measure.LineOf("-tune on", measure.Blue, 1, tuned.latency),
-			measure.LineOf("its tasks", measure.Green, 1, tuned.tasks),
+			measure.LineOf("as started", measure.Red, fixed.latency),
+			measure.LineOf("-tune on", measure.Blue, tuned.latency),
 		},
 	}
 }
