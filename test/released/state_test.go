@@ -20,6 +20,7 @@ import (
 // bounded has the flows that end by themselves. The directory of each flow is below the place and has its name.
 var bounded = []string{
 	"kinds", "windows", "joins", "tables", "files", "own", "places", "trades", "rates", "fills", "rolled", "logged",
+	"held",
 }
 
 // hurry is the file that lets the flow tuned read its input at full speed.
@@ -33,6 +34,8 @@ func parameters(name string) []string {
 		return []string{"-in", filepath.Join(dir, "in"), "-out", filepath.Join(dir, "out") + "/"}
 	case "logged":
 		return []string{"-committed", committedFile, "-out", filepath.Join(dir, "out", "o")}
+	case "queued":
+		return []string{"-dir", dir}
 	case "tuned":
 		return []string{"-hurry", hurry, "-out", filepath.Join(dir, "out", "o")}
 	}
@@ -54,6 +57,8 @@ func programOf(name string) func(args ...string) program {
 		return rolled
 	case "logged":
 		return logged
+	case "held", "queued":
+		return sixth
 	}
 	return flows
 }
@@ -121,6 +126,11 @@ func TestStates(t *testing.T) {
 			occupy(t, "follow")
 			unpack(t, archive, "follow")
 			goOnFollowing(t)
+		})
+		eachRelease(t, "queued-"+how, func(t *testing.T, archive string) {
+			occupy(t, "queued")
+			unpack(t, archive, "queued")
+			emptyQueue(t, parallelism)
 		})
 	}
 }

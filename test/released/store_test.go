@@ -22,6 +22,7 @@ var pace = map[string][]string{
 	"kinds": {"-rate", "125"}, "joins": {"-rate", "100"}, "windows": {"-rate", "300"}, "tables": {"-rate", "300"},
 	"files": {"-pace", "4ms"}, "follow": {"-pace", "7ms"}, "own": {"-pace", "14ms"}, "places": {"-rate", "100"},
 	"trades": {"-rate", "100"}, "rates": {"-rate", "120"}, "fills": {"-pace", "10ms"}, "rolled": {"-rate", "100"},
+	"held": {"-pace", "10ms"}, "queued": {"-pace", "15ms"},
 }
 
 // TestStore builds a release and stores what later ones must keep; see README.md. It changes no file that exists.
@@ -42,7 +43,7 @@ func TestStore(t *testing.T) {
 		}
 	})
 
-	for _, name := range append(slices.Clone(bounded), "follow") {
+	for _, name := range append(slices.Clone(bounded), "follow", "queued") {
 		for _, how := range []string{"stop", "kill"} {
 			storeArchive(t, name+"-"+how, func(t *testing.T) { storeState(t, name, how) }, name)
 		}
