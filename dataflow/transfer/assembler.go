@@ -37,6 +37,8 @@ type piece struct {
 	Final uint64
 	// IsReleased says that the piece has no data, and stands for a marker that [Files] has held.
 	IsReleased bool
+	// WantsCommit says that the piece has no data, and only makes the next checkpoint commit the store.
+	WantsCommit bool
 }
 
 // String identifies the version in messages about refused files.

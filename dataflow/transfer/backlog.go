@@ -36,6 +36,8 @@ type backlog struct {
 	saved    []byte    // content of the file
 	obsolete []string  // hidden files to remove once the file does not refer to them
 	reported []Pending // nil before the first report
+
+	unconfirmed map[string]uint64 // by path, the versions whose receipts are due with the next commit
 }
 
 // pendingCounts has the values of a store's gauges.
@@ -130,10 +132,9 @@ func (s *store) trackRefused(b *backlog, f hiddenFile) {
 	}
 }
 
-// noteStored records files that are durably stored.
+// noteStored records files that are durably stored, or that [Files] has passed on.
 func (s *store) noteStored(ctx context.Context, b *backlog, files []File) error {
 	for _, f := range files {
-		b.ledger.Add(f.Path, f.Version)
 		key := hashPath(f.Path)
 		if refused, ok := b.Refused[key]; ok && refused.Version <= f.Version {
 			delete(b.Refused, key)
@@ -142,6 +143,17 @@ func (s *store) noteStored(ctx context.Context, b *backlog, files []File) error 
 		if m := b.Held[key]; m != nil && m.Version <= f.Version {
 			b.drop(m)
 		}
+	}
+	if s.awaitsReceipts {
+		return nil
+	}
+	return s.addToLedger(ctx, b, files)
+}
+
+// addToLedger ends the wait of markers for some files.
+func (s *store) addToLedger(ctx context.Context, b *backlog, files []File) error {
+	for _, f := range files {
+		b.ledger.Add(f.Path, f.Version)
 	}
 	b.recheckAbove(files)
 	if err := s.waitForSpace(ctx, "the list of stored files", b.ledger.Sync); err != nil {
@@ -192,7 +204,7 @@ func (s *store) report(ctx context.Context, b *backlog) error {
 	add(b.Unfinished, false)
 	add(b.Refused, true)
 	for _, m := range b.Held {
-		all = append(all, m.pending())
+		all = append(all, m.pending(b.unconfirmed))
 	}
 	slices.SortFunc(all, func(a, b Pending) int {
 		return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Version, b.Version),

@@ -69,6 +69,9 @@ func (s *store) commit(ctx context.Context, t token) (err error) {
 		}
 	}
 	s.track(b, t)
+	if err := s.takeReceipts(ctx, b); err != nil {
+		return err
+	}
 
 	var files []wholeFile
 	for _, w := range t.Whole {
@@ -82,6 +85,9 @@ func (s *store) commit(ctx context.Context, t token) (err error) {
 		return err
 	}
 	if err := s.release(ctx, b); err != nil {
+		return err
+	}
+	if err := s.expectReceipts(ctx, b, files); err != nil {
 		return err
 	}
 

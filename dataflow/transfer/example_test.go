@@ -67,6 +67,22 @@ func ExampleFiles() {
 	// Output: run1/a.txt has 2 lines
 }
 
+// A marker would wait until the step has confirmed its files. Usually a sink does that, with objects.WhenStored.
+func ExampleAwaitReceipts() {
+	dir, _ := os.MkdirTemp("", "spool")
+	defer os.RemoveAll(dir)
+
+	dataflowtest.RunExample(func(g *dataflow.Graph) {
+		await, confirm := transfer.AwaitReceipts()
+		files := transfer.Files(dataflowtest.FromSlice(g, "chunks", spectrum()), "files", dir, await)
+		confirmed, _ := dataflow.TryMap(files, "confirm", func(f transfer.File) (string, error) {
+			return f.Path, confirm(context.Background(), []transfer.File{f})
+		})
+		file.WriteLines(confirmed, "confirmed", "-")
+	})
+	// Output: run1/a.txt
+}
+
 // The archive may have files from an earlier system, which newer versions replace.
 func ExampleReplace() {
 	dir, _ := os.MkdirTemp("", "archive")

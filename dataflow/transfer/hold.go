@@ -37,10 +37,17 @@ type heldMarker struct {
 	isMarked bool             // it has its releasedMark
 }
 
-func (m *heldMarker) pending() Pending {
-	p := Pending{Path: string(m.Path), Version: m.Version, Size: m.Size, IsHeld: true, Awaited: len(m.awaited)}
-	for _, e := range m.awaited[:min(len(m.awaited), maxFirstAwaited)] {
-		p.FirstAwaited = append(p.FirstAwaited, e.Path)
+// pending describes the marker. It leaves out the versions that the following sink is storing.
+func (m *heldMarker) pending(unconfirmed map[string]uint64) Pending {
+	p := Pending{Path: string(m.Path), Version: m.Version, Size: m.Size, IsHeld: true}
+	for _, e := range m.awaited {
+		if unconfirmed[e.Path] >= e.Version {
+			continue
+		}
+		p.Awaited++
+		if p.Awaited <= maxFirstAwaited {
+			p.FirstAwaited = append(p.FirstAwaited, e.Path)
+		}
 	}
 	return p
 }

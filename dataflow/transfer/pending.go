@@ -18,7 +18,7 @@ type Pending struct {
 	// IsHeld says that the file is a marker that waits for other files; see [Markers].
 	IsHeld bool `json:"held,omitempty"`
 	// Awaited is the number of these files, and FirstAwaited has up to three of their paths. Awaited is 0 if [Files] is
-	// about to emit the marker.
+	// about to emit the marker. It leaves out files whose receipts are due; see [AwaitReceipts].
 	Awaited      int      `json:"awaited,omitempty"`
 	FirstAwaited []string `json:"firstAwaited,omitempty"`
 

@@ -51,10 +51,19 @@ func (r *releaser) OnProcessingTimer(c *dataflow.Context[string, piece], _ time.
 		p.IsReleased, p.Refused = true, errEnded.Error()
 	default:
 		c.SetProcessingTimer(nextPoll(c.Now()))
-		return nil
+		return r.askForCommit(c)
 	}
 	c.Emit(p)
 	return r.held.Clear(c)
+}
+
+// askForCommit makes the store commit if there are receipts, because they may release the marker.
+func (r *releaser) askForCommit(c *dataflow.Context[string, piece]) error {
+	receipts, err := r.store.listReceipts()
+	if len(receipts) > 0 {
+		c.Emit(piece{WantsCommit: true})
+	}
+	return err
 }
 
 var errEnded = errors.New("the input has ended before a checkpoint had the files that this marker waits for; " +

@@ -27,6 +27,8 @@ type store struct {
 	whenStored  func(context.Context, []File) error    // may be nil
 	whenPending func(context.Context, []Pending) error // may be nil
 
+	awaitsReceipts bool // see [AwaitReceipts]
+
 	site   operator.Site
 	outage *remote.Outage
 	hidden string // directory of the hidden files of this step

@@ -62,6 +62,10 @@ func (w *storeWriter) WriteEmit(
 
 // write writes a piece. If it completes a file that may be stored, write returns the file.
 func (w *storeWriter) write(ctx context.Context, p *piece) (file File, isWhole bool, err error) {
+	if p.WantsCommit {
+		w.current.isWanted = true
+		return File{}, false, nil
+	}
 	for _, v := range p.Outdated {
 		w.discard(partName(p.Chunk.Path, v))
 	}

@@ -15,6 +15,7 @@ type transaction struct {
 	touched    map[string]bool       // hidden files with new data
 	unfinished map[string]hiddenFile // touched versions that lack chunks, by name
 	token      token
+	isWanted   bool  // it must be committed even without changes
 	failure    error // error of a sync, after which the system may have dropped the data
 }
 
@@ -61,7 +62,7 @@ func newTransaction(s *store) *transaction {
 }
 
 func (t *transaction) isEmpty() bool {
-	return len(t.touched) == 0 && len(t.token.Whole) == 0 && len(t.token.Discarded) == 0
+	return !t.isWanted && len(t.touched) == 0 && len(t.token.Whole) == 0 && len(t.token.Discarded) == 0
 }
 
 func (t *transaction) touch(name string) { t.touched[name] = true }

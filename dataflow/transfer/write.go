@@ -84,8 +84,8 @@ func WriteDirectory(
 // machines, the machines must share the directory.
 //
 // A marker is emitted after a checkpoint with the files that it waits for is complete; see [Markers]. So sinks commit
-// its results after theirs, unless a following step has dropped or delayed them. If the input ends before that
-// checkpoint, the marker is refused.
+// its results after theirs. If a sink may drop files, use [AwaitReceipts]. If the input ends before that checkpoint,
+// the marker is refused.
 //
 // See [WriteDirectory] for files that cannot be stored.
 func Files(chunks dataflow.Stream[Chunk], name, dir string, opts ...dataflow.Option) dataflow.Stream[File] {

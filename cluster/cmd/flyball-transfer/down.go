@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -56,14 +57,18 @@ var Down = dataflow.Define("down", dataflow.AtLeastOnce, func(g *dataflow.Graph,
 		}
 		transfer.WriteDirectory(received, "files", p.Dir, options...)
 	} else {
-		options := []objects.WriteOption{policy, objects.WhenStored(r.reportStored), objects.Prefix(p.Prefix)}
+		await, confirm := transfer.AwaitReceipts()
+		stored := objects.WhenStored(func(ctx context.Context, files []transfer.File) error {
+			return errors.Join(confirm(ctx, files), r.reportStored(ctx, files))
+		})
+		options := []objects.WriteOption{policy, stored, objects.Prefix(p.Prefix)}
 		if !p.Replace {
 			options = append(options, objects.KeepOthers())
 		}
 		if p.SkipExpired {
 			options = append(options, objects.SkipLost())
 		}
-		files := transfer.Files(received, "files", p.Dir, policy, pending)
+		files := transfer.Files(received, "files", p.Dir, policy, pending, await)
 		objects.WriteFiles(files, "objects", p.Store.Bucket(p.Bucket), options...)
 	}
 	r.report(g, dataflow.Read(g, "start", startup(p.start)))

@@ -34,8 +34,8 @@
 // release 0.5.0 are listed only after their next chunk.
 //
 // Each marker is sent with a list of all files below its directory, so -marker does not suit a directory with a marker
-// for each file. With -bucket, a marker does not wait for an object that the store refuses under -drop, or loses under
-// -skip-expired. It does wait for objects that an earlier release or state has stored; send these with -again.
+// for each file. With -bucket, a marker also waits for objects that an earlier release or state has stored; send these
+// with -again.
 package main
 
 import (

@@ -3,15 +3,18 @@ package main
 import (
 	"crypto/sha512"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/minio/minio-go/v7"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/flyball-stream/flyball/test/kit/long"
@@ -94,6 +97,33 @@ func TestMarkersToBucket(t *testing.T) {
 		break
 	}
 	l.run(0, status("-check"))
+}
+
+// TestMarkerAfterRefusedObjects drops one file at the commit, and one for its name. It then follows the remedies.
+func TestMarkerAfterRefusedObjects(t *testing.T) {
+	l := newLab(t)
+	bucket := toBucket(t, stores(t)["minio"])
+	_, err := bucket.client.PutObject(t.Context(), bucket.name, "taken/data", strings.NewReader("old"), 3,
+		minio.PutObjectOptions{})
+	l.must(err)
+	for _, name := range []string{"good/data", "good/done", "taken/data", "taken/done", "named/a\x01", "named/done"} {
+		l.write(name, name)
+	}
+	l.run(0, l.up("-marker", "done"))
+
+	down := append([]string{"down", "-once", "-parallelism", "2"}, bucket.flags...)
+	l.run(1, append(down, "-drop"), `have not been stored: "taken/data"`, `have not been stored: "named/a\x01"`)
+	got := slices.Sorted(maps.Keys(bucket.hashes()))
+	if want := []string{"good/data", "good/done", "taken/data"}; !slices.Equal(got, want) {
+		t.Fatalf("the bucket has %q, want %q", got, want)
+	}
+
+	l.must(os.Rename(filepath.Join(l.from, "named/a\x01"), filepath.Join(l.from, "named/a")))
+	l.run(0, l.up("-marker", "done", "-resend"))
+	l.run(0, append(down, "-replace"))
+	if got, want := bucket.hashes(), newTree(l.from).hashes(t); !maps.Equal(got, want) {
+		t.Errorf("the bucket has %x, want %x", got, want)
+	}
 }
 
 // TestMarkersThroughKills watches the destination while both ends are killed.
