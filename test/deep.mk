@@ -36,7 +36,7 @@ PARTS += released
 about.released := Resume the transactions and uploads that earlier releases have left open on servers
 paths.released := go.mod actors/restore actors/snapshot dataflow/codec dataflow/http dataflow/internal/container \
 	dataflow/kafka dataflow/objects dataflow/outbox dataflow/parquet dataflow/postgres dataflow/transfer \
-	cluster/cmd/flyball-sql cluster/cmd/flyball-transfer test/released
+	dataflow/nats dataflow/sqldb cluster/cmd/flyball-sql cluster/cmd/flyball-transfer test/released
 deep/released:
 	$(WITH_SERVERS) $(PART) 'go test -tags servers $(SLOW) -skip $(UPGRADES) ./test/released'
 

@@ -102,11 +102,16 @@ func (v version) transfer(t *testing.T, args ...string) program {
 // published returns the command line of a program in the version's cluster/cmd.
 func (v version) published(t *testing.T, name string, args ...string) program {
 	t.Helper()
-	dir := "cluster/cmd/" + name
+	return v.command(t, "cluster/cmd/"+name, args...)
+}
+
+// command returns the command line of the program in a directory of the version.
+func (v version) command(t *testing.T, dir string, args ...string) program {
+	t.Helper()
 	if v == today {
 		return program{path: testprogram.Build(t, dir), args: args}
 	}
-	source, file := v.source(t), filepath.Join(v.cache(t), name)
+	source, file := v.source(t), filepath.Join(v.cache(t), path.Base(dir))
 	once(t, file, func() error {
 		_, err := output(filepath.Join(source, dir), "go", "build", "-buildvcs=false", "-ldflags=-w", "-o", file, ".")
 		return err

@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -163,6 +164,38 @@ func TestUnchangedFiles(t *testing.T) {
 		}
 		r.end(t, today, "status", "-check").run(t)
 	})
+}
+
+// firstMarkers is the commit that has fixed the stored formats of markers.
+const firstMarkers version = "e36464fb"
+
+// TestHeldMarker leaves a marker waiting for a refused file. Today's receiver must store it after that file, and
+// remember the other one, which a pipeline has taken away.
+func TestHeldMarker(t *testing.T) {
+	t.Parallel()
+	r := newRoute(t, 100)
+	received, taken, marker := filepath.Join(r.to, fileName), filepath.Join(r.to, "taken"), filepath.Join(r.to, "done")
+	for _, file := range []string{filepath.Join(r.from, "taken"), filepath.Join(r.from, "done"), received} {
+		if err := os.WriteFile(file, []byte("other"), 0o666); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.up(t, firstMarkers, "-once", "-marker", "done").run(t)
+	for _, v := range []version{firstMarkers, today} {
+		p := r.down(t, v, "-once", "-drop").start(t)
+		if p.code(t) != 1 || !strings.Contains(p.said(), `have not been stored: "`+fileName+`"`) || exists(marker) {
+			t.Fatalf("the receiver of %q does not hold the marker:\n%s", v, p.said())
+		}
+	}
+
+	if err := errors.Join(os.Remove(received), os.Remove(taken)); err != nil {
+		t.Fatal(err)
+	}
+	r.up(t, today, "-once", "-marker", "done", "-again", fileName).run(t)
+	r.down(t, today, "-once").run(t)
+	if !exists(received) || !exists(marker) || exists(taken) {
+		t.Errorf("the archive has %q, want the marker and %s", glob(t, filepath.Join(r.to, "*")), fileName)
+	}
 }
 
 // receiverState returns the state directory that the receiver has made.

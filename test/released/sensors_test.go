@@ -1,0 +1,29 @@
+//go:build servers
+
+package released
+
+import (
+	"strings"
+	"testing"
+)
+
+// firstSensors is the commit that has fixed the stored formats of positions in NATS, and of ledgers in SQLite.
+const firstSensors version = "e36464fb"
+
+// TestSensors takes the example from the earlier build to today's and back, each time in the middle of a day. Its table
+// must be that of one run.
+func TestSensors(t *testing.T) {
+	t.Parallel()
+	table := func(v version, state, days string) string {
+		said := v.command(t, "examples/sensors", "demo", "-state", state, "-days", days).run(t)
+		_, rows, _ := strings.Cut(said, " readings\n")
+		return rows
+	}
+	state := t.TempDir()
+	table(firstSensors, state, "3")
+	table(today, state, "6")
+	got, want := table(firstSensors, state, "9"), table(today, t.TempDir(), "9")
+	if got != want || !strings.Contains(want, "2013-01-09") {
+		t.Errorf("the table is\n%s\nwant\n%s", got, want)
+	}
+}
