@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/objects
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270103140216-aa26b2cc5f7d
+	github.com/flyball-stream/flyball v0.0.0-20270103145458-94ff3de4e432
 	github.com/minio/minio-go/v7 v7.4.1
 )
 
