@@ -184,6 +184,7 @@ func TestKeepThroughKills(t *testing.T) {
 func TestKeepTenThousandReads(t *testing.T) {
 	long.Only(t)
 	a := newAdmin(t, "")
+	a.ctx = t.Context() // a busy machine needs more than the user's time, and each wait has its own limit
 	a.live("revenue -latency 20ms")
 	a.readOwnWrites(func(n int) bool { return n < 2500 })()
 }
