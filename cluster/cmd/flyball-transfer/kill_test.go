@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -207,7 +208,10 @@ func testKills(t *testing.T, to destination) {
 	}
 	from.check(t, to.hashes())
 
-	if left, _ := filepath.Glob(filepath.Join(to.flags[1], ".flyball", "*", "*")); len(left) > 0 {
+	// The receipts of a bucket's last commit wait for the next one.
+	left, _ := filepath.Glob(filepath.Join(to.flags[1], ".flyball", "*", "*"))
+	left = slices.DeleteFunc(left, func(path string) bool { return filepath.Base(path) == "receipts" })
+	if len(left) > 0 {
 		t.Errorf("%q stay hidden", left)
 	}
 	list := output(t, program(t, home, topic, "status", "-csv", "-"))
