@@ -43,6 +43,7 @@ var tables = map[string]string{
 type bench struct {
 	t      *testing.T
 	server *pgserver.Server
+	db     pgtest.DB // of the server
 	url    atomic.Pointer[string]
 	spec   spec
 	child  *process.Process
@@ -90,8 +91,8 @@ func TestPgbench(t *testing.T) {
 
 	for table, columns := range tables {
 		source, copied := "SELECT "+columns+" FROM pgbench_"+table, "TABLE copy."+table
-		if rows := b.db().Rows("(" + source + " EXCEPT ALL " + copied + ") UNION ALL (" + copied + " EXCEPT ALL " +
-			"" + source + ")"); rows != nil {
+		if rows := b.db.Rows("(" + source + " EXCEPT ALL " + copied + ") UNION ALL (" + copied + " EXCEPT ALL " +
+			source + ")"); rows != nil {
 			t.Errorf("%d rows of %s differ, such as %s", len(rows), table, rows[0])
 		}
 	}
@@ -106,11 +107,11 @@ func newBench(t *testing.T) *bench {
 		b.server.URL()).CombinedOutput(); err != nil {
 		t.Fatalf("pgbench: %v\n%s", err, out)
 	}
-	b.db().Exec("CREATE SCHEMA copy; ALTER TABLE pgbench_history REPLICA IDENTITY FULL")
+	b.db.Exec("CREATE SCHEMA copy; ALTER TABLE pgbench_history REPLICA IDENTITY FULL")
 	for table, columns := range tables {
-		b.db().Exec(fmt.Sprintf("CREATE TABLE copy.%s AS SELECT %s FROM pgbench_%[1]s LIMIT 0", table, columns))
+		b.db.Exec(fmt.Sprintf("CREATE TABLE copy.%s AS SELECT %s FROM pgbench_%[1]s LIMIT 0", table, columns))
 		if table != "history" {
-			b.db().Exec("ALTER TABLE copy." + table + " ADD PRIMARY KEY (" + columns[:3] + ")")
+			b.db.Exec("ALTER TABLE copy." + table + " ADD PRIMARY KEY (" + columns[:3] + ")")
 		}
 	}
 	return b
@@ -125,14 +126,12 @@ func (b *bench) use(s *pgserver.Server) {
 	if err := os.Rename(path+".new", path); err != nil {
 		b.t.Fatal(err)
 	}
-	b.server = s
+	b.server, b.db = s, pgtest.At(b.t, s.URL())
 	b.url.Store(new(s.URL()))
 }
 
-func (b *bench) db() pgtest.DB { return pgtest.At(b.t, b.server.URL()) }
-
 func (b *bench) number(query string) int {
-	n, _ := strconv.Atoi(b.db().Value(query))
+	n, _ := strconv.Atoi(b.db.Value(query))
 	return n
 }
 
@@ -274,7 +273,7 @@ func (b *bench) promote() {
 		return b.number("SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'sync'") > 0
 	})
 	b.awaitProgress()
-	b.db().CopySlots(pgtest.At(b.t, standby.URL()))
+	b.db.CopySlots(pgtest.At(b.t, standby.URL()))
 
 	old := b.server
 	old.Crash()
