@@ -10,7 +10,9 @@ import (
 //
 // Tables charge what they allocate against a small credit. When that is used up, the backend adds up its memory and
 // asks for its limit. A table that is being called may evict only its own entries, because the caller may hold pointers
-// into other tables. Between calls of the operator, the largest table evicts first.
+// into other tables. If that is not enough, each other table evicts when it next grows: the table that finds the credit
+// used up need not be the one that has used it, and one call of the operator may read all entries. Between calls of the
+// operator, the largest table evicts first.
 type spill struct {
 	credit     int64
 	has, limit int64 // of the last call of Config.Limit
@@ -57,7 +59,8 @@ func (b *Backend) report(has int64) {
 // makeRoom is called before the table's entries take more memory. It may evict any of them.
 func (t *Table) makeRoom() {
 	b := t.b
-	if b.spill.credit >= 0 || t.ranges > 0 {
+	isUsedUp := b.spill.credit < 0
+	if !isUsedUp && !t.mustCheck || t.ranges > 0 {
 		return
 	}
 	has := b.account()
@@ -67,6 +70,13 @@ func (t *Table) makeRoom() {
 	if want := min(excess, own-least); want > 0 {
 		b.report(has - t.evictBytes(want, own))
 	}
+
+	if isUsedUp && b.spill.has > b.spill.limit {
+		for other := range b.counted {
+			other.mustCheck = true
+		}
+	}
+	t.mustCheck = false
 }
 
 // Trim evicts entries until the backend is somewhat below its limit, if it has a [Disk]. Tables evict their own entries
@@ -171,8 +181,9 @@ func (t *Table) prepareSpilling() {
 type tableSpill struct {
 	spills     bool // the backend has a disk
 	hasEvicted bool
-	ranges     int // calls of Range in progress, during which no entry may move
-	turn       int // index in Table.owned of the group that has evicted last
+	mustCheck  bool // another table has left the backend above its limit
+	ranges     int  // calls of Range in progress, during which no entry may move
+	turn       int  // index in Table.owned of the group that has evicted last
 	counts     DiskCounts
 
 	coldKey, coldValue unsafe.Pointer // of the last entry that was read back; see Table.decodedValue
