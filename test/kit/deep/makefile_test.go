@@ -41,8 +41,8 @@ func TestPartsTestOrBuild(t *testing.T) {
 	long.Only(t)
 	for _, p := range enterCheckout(t) {
 		commands := shell(t, "make -n deep/"+p.name)
-		if !strings.Contains(commands, "go test") && !strings.Contains(commands, "go build") {
-			t.Errorf("the part %s neither tests nor builds:\n%s", p.name, commands)
+		if !regexp.MustCompile(`go test|go build|kit/typecheck`).MatchString(commands) {
+			t.Errorf("the part %s neither tests, builds nor checks types:\n%s", p.name, commands)
 		}
 	}
 }
