@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
@@ -81,10 +82,13 @@ func copyLargeTable(t *testing.T, l language, rowBytes int) {
 	if n := j.metric("flyball_restarts_total"); n > 0 {
 		t.Errorf("the job has restarted %v times", n)
 	}
-	peak := large.Peak(j.processes[0].Pid())
-	t.Logf("%d MiB were resident at most, with a goal of %d MiB", peak>>20, goal>>20)
-	// The manual allows a tenth more. The mapped code of flyball-sql takes 12 MiB more than a goal reserves for it.
-	if peak == 0 || peak > goal+goal/10 {
+
+	// The manual allows a tenth more, and the clean pages of a large executable, which the kernel can reclaim.
+	pid := j.processes[0].Pid()
+	peak, reclaimable := large.Peak(pid), max(0, large.Mapped(pid)-memory.OutsideHeap-memory.MinStore)
+	t.Logf("%d MiB were resident at most, and %d reclaimable, with a goal of %d MiB",
+		peak>>20, reclaimable>>20, goal>>20)
+	if peak == 0 || peak-reclaimable > goal+goal/10 {
 		t.Error("the process has not kept its memory goal")
 	}
 	j.stop()
