@@ -107,7 +107,8 @@ func TestReport(t *testing.T) {
 	for i := range int64(8) {
 		long.Memory = append(long.Memory, memory{float64(i), i << 20, 100 * i})
 	}
-	want := "| q0 | 250 (167 – 500) | 125 (83 – 250) | 800 | 2.00 | 0.50 | 2.00 | – | 0.250 " +
+	// The rivals differ from themselves by a factor of three, so each ratio has the mark of noise.
+	want := "| q0 | 250 (167 – 500) | 125 (83 – 250) | 800 | 2.00 † | 0.50 † | 2.00 † | – | 0.250 " +
 		"| – | – | 3 | 20 (10 – 30) |\n\n" +
 		"| query | events | entries at a quarter | at the end | MiB at a quarter | at the end |\n" +
 		"|---|---|---|---|---|---|\n| q0 | 9000000 | 200 | 700 | 2 | 7 |\n"
