@@ -218,7 +218,7 @@ PARTS += brokers
 about.brokers := Freeze, fill and restart NATS, RabbitMQ, Mosquitto and Redis, and show what their defaults lose
 paths.brokers := dataflow/brokers dataflow/nats test/kit/broker test/servers/brokers.sh
 deep/brokers:
-	$(WITH_SERVERS) $(call all_cases,./dataflow/brokers/... ./dataflow/nats)
+	$(WITH_SERVERS) $(call all_cases,$(call long,./dataflow/brokers/... ./dataflow/nats))
 
 PARTS += queues
 about.queues := Put NATS and each queue through 30 faults, and through a backlog of a million messages
