@@ -94,7 +94,7 @@ func (s *store) removeHidden() error {
 
 func (s *store) hiddenPath(name string) string { return filepath.Join(s.hidden, name) }
 
-// track adds the versions that a token leaves unfinished or refuses, and removes those that it ends.
+// track adds the versions that a token leaves unfinished or refuses, and removes complete and discarded versions.
 func (s *store) track(b *backlog, t token) {
 	for _, f := range t.Unfinished {
 		if exists(s.hiddenPath(f.Name)) { // before a repeated commit, a user may have removed it

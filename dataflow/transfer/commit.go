@@ -103,7 +103,7 @@ func (s *store) commit(ctx context.Context, t token) (err error) {
 	return s.report(ctx, b)
 }
 
-// showAll moves whole files to their paths, and records and reports those that are stored. For [Files] it only records
+// showAll moves whole files to their paths, and records and reports the stored files. For [Files] it only records
 // them.
 func (s *store) showAll(ctx context.Context, b *backlog, files []wholeFile) error {
 	if len(files) == 0 {

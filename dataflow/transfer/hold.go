@@ -102,7 +102,7 @@ func (b *backlog) recheckAbove(files []File) {
 	}
 }
 
-// release stores the markers that wait for nothing, and then those that have waited only for these.
+// release stores the markers that wait for nothing, and repeats that, because markers also wait for markers.
 func (s *store) release(ctx context.Context, b *backlog) error {
 	for {
 		ready, err := s.findReady(b)

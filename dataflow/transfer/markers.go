@@ -24,7 +24,7 @@ import (
 // marker until they have stored these versions or later ones; see [WhenPending]. If one of them is lost, the marker
 // stays held until that file is sent again, or until a later version of the marker does not name it.
 //
-// A marker does not wait for files that have been removed before it, nor for those that the options of the source or
+// A marker does not wait for files that have been removed before it, nor for files that the options of the source or
 // [Select] leave out. It does wait for markers below it, and for older ones in its directory. Each version of a marker
 // has a whole manifest, with about 50 bytes and the path for each file. So markers do not suit a directory that has
 // one for each file.

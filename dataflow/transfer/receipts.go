@@ -125,7 +125,7 @@ func (s *store) takeReceipts(ctx context.Context, b *backlog) error {
 }
 
 // expectReceipts notes the files that this checkpoint has passed to the following sink. That sink may store none of
-// them, so an empty receipt makes sure of a further commit, which reports what markers still wait for.
+// them, so an empty receipt forces a further commit, which reports the missing files.
 func (s *store) expectReceipts(ctx context.Context, b *backlog, files []wholeFile) error {
 	b.unconfirmed = nil
 	if !s.awaitsReceipts || len(files) == 0 || len(b.Held) == 0 {

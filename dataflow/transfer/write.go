@@ -50,7 +50,7 @@ func WhenStored(f func(context.Context, []File) error) WriteOption {
 // bytes for each stored file. A file that is not in this list counts as stored if it is at its path with the size and
 // modification time that the sender saw, when the marker arrives or the flow starts.
 //
-// The step counts "versions outdated": those that come after a later version of their file. The gauges
+// The step counts "versions outdated", which come after a later version of their file. The gauges
 // "versions incomplete" and "markers held" count pending versions; see [WhenPending].
 //
 // The result has a record for each file that appears, with its path in Location. A sink that writes

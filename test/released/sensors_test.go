@@ -11,7 +11,7 @@ import (
 const firstSensors version = "e36464fb"
 
 // TestSensors takes the example from the earlier build to today's and back, each time in the middle of a day. Its table
-// must be that of one run.
+// must equal the table of a single run.
 func TestSensors(t *testing.T) {
 	t.Parallel()
 	table := func(v version, state, days string) string {
