@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/nats
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270103160024-854b2c47d48a
+	github.com/flyball-stream/flyball v0.0.0-20270103173427-8f6e060927de
 	github.com/nats-io/nats.go v1.56.0
 	github.com/nats-io/nkeys v0.4.17
 )
