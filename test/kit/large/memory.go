@@ -81,24 +81,6 @@ func SpilledBytes(pid int, dir string) (n int64) {
 	return n
 }
 
-// Peak returns the highest resident memory of a process in bytes, or 0 if the system does not provide it.
-func Peak(pid int) int64 { return statusBytes(pid, "VmHWM:") }
-
-// Mapped returns the resident bytes of the files that a process has mapped, such as its executable.
-func Mapped(pid int) int64 { return statusBytes(pid, "RssFile:") }
-
-// statusBytes returns a size from the status of a process, or 0.
-func statusBytes(pid int, field string) int64 {
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	for line := range strings.Lines(string(text)) {
-		if rest, ok := strings.CutPrefix(line, field); ok {
-			n, _ := strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
-			return n << 10
-		}
-	}
-	return 0
-}
-
 // LatestCheckpoint returns the highest number of a manifest in a state directory, or 0.
 func LatestCheckpoint(dir string) (latest uint64) {
 	files, _ := os.ReadDir(dir)

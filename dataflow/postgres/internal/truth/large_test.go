@@ -62,6 +62,8 @@ func copyLargeTable(t *testing.T, l language, rowBytes int) {
 	j := newJob(t, l, 1, params{Source: db.URL, Target: db.URL, Edition: largeCopy})
 	defer j.close()
 	j.run("-memory", fmt.Sprint(goal>>20, "MiB"), "-disk", "16GiB", "-stop-timeout", "3m")
+	pid := j.processes[0].Pid()
+	stopWatching := large.WatchPeak(t.Context(), pid, memory.OutsideHeap+memory.MinStore)
 	j.awaitProgress("the first commit", func() (bool, any) {
 		<-time.After(time.Second) // each check costs a scrape and two connections
 		progress := fmt.Sprintln(j.metric("flyball_task_records_in_total"), j.metric("flyball_state_disk_reads_total"),
@@ -84,11 +86,10 @@ func copyLargeTable(t *testing.T, l language, rowBytes int) {
 	}
 
 	// The manual allows a tenth more, and the clean pages of a large executable, which the kernel can reclaim.
-	pid := j.processes[0].Pid()
-	peak, reclaimable := large.Peak(pid), max(0, large.Mapped(pid)-memory.OutsideHeap-memory.MinStore)
-	t.Logf("%d MiB were resident at most, and %d reclaimable, with a goal of %d MiB",
-		peak>>20, reclaimable>>20, goal>>20)
-	if peak == 0 || peak-reclaimable > goal+goal/10 {
+	peak := stopWatching()
+	t.Logf("%d MiB were resident at most, and %d without reclaimable pages, with a goal of %d MiB",
+		large.Peak(pid)>>20, peak>>20, goal>>20)
+	if peak == 0 || peak > goal+goal/10 {
 		t.Error("the process has not kept its memory goal")
 	}
 	j.stop()
