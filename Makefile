@@ -321,7 +321,7 @@ program = go build -C test/measure -o "$(CURDIR)/bin/measure/" ./$(1) && bin/mea
 BROKER = trap 'test/servers/kafka.sh stop "$(SERVERS)/kafka-measure"' EXIT; \
 	KAFKA_BROKERS=$$(test/servers/kafka.sh start "$(SERVERS)/kafka-measure" 19292); export KAFKA_BROKERS
 
-measure/results: ## Measure all tables of docs/background/results.md and write them there; resumes; needs IN=file (100 minutes)
+measure/results: ## Measure all tables of docs/background/results.md and write them there; resumes; needs IN=file (two hours)
 	export IN="$(IN)"; $(call program,results) $(FLAGS)
 
 measure/bench: ## Run the benchmarks, in out/bench.txt; with FLAGS='-count 6' OLD=file, compare with an earlier run
@@ -356,6 +356,10 @@ measure/views: ## Compare the first load of flyball-sql keep with REFRESH MATERI
 		POSTGRES_URL=$${POSTGRES_URL:-$$(test/servers/postgres.sh start "$(SERVERS)/postgres")}; \
 		export POSTGRES_PROGRAMS POSTGRES_URL; $(call program,views) $(FLAGS)
 
+measure/wait: ## Compare the time until a write shows in a kept view with that of a refresh (2 minutes)
+	programs=$$(test/servers/postgres.sh programs "$(SERVERS)/postgres"); POSTGRES_PROGRAMS="$$programs" \
+		go test -C cluster/cmd/flyball-sql -count=1 -v -run TestKeepSpeed . -long -orders 1000000 $(FLAGS)
+
 measure/kafka: ## Compare a flow from Kafka to Kafka with Flink's, in out/kafka.md; needs Java and Maven
 	@mkdir -p out
 	$(BROKER); $(call program,kafka) -brokers "$$KAFKA_BROKERS" $(FLAGS) | tee out/kafka.md
@@ -363,7 +367,7 @@ measure/kafka: ## Compare a flow from Kafka to Kafka with Flink's, in out/kafka.
 measure/queues: ## Compare reading NATS, RabbitMQ, MQTT and Redis with their bare consumers (10 minutes)
 	trap 'test/servers/brokers.sh stop "$(SERVERS)/brokers-measure"' EXIT; \
 		BROKERS=$$(test/servers/brokers.sh start "$(SERVERS)/brokers-measure") \
-		go test -C test/queues -run '^$$' -bench Read -benchtime $(or $(N),5)x -timeout 0 . -messages 100000 $(FLAGS)
+		go test -C test/queues -v -run '^$$' -bench Read -benchtime $(or $(N),5)x -timeout 0 . -messages 100000 $(FLAGS)
 
 measure/flights: ## Compare the example flights on IN=file with a loop, DuckDB and Polars; needs Python
 	@$(NEEDS_IN)

@@ -18,7 +18,7 @@ var benchMessages = flag.Int64("messages", 200_000, "the backlog of each turn of
 
 // BenchmarkRead reads equal backlogs with a flow and with a bare consumer, in turns. Both decode each body in the same
 // way, and the flow has its default settings and a state directory. It reports the median ratio of their rates, with
-// the lowest and the highest.
+// the lowest and the highest. test/measure/results reads its log.
 func BenchmarkRead(b *testing.B) {
 	for _, c := range connectors {
 		b.Run(c.name, func(b *testing.B) {
@@ -34,6 +34,7 @@ func BenchmarkRead(b *testing.B) {
 				turns[i%2]()
 				turns[1-i%2]()
 				ratios = append(ratios, ours[i]/bare[i])
+				b.Logf("%s: flow %.0f/s, bare %.0f/s", c.name, ours[i], bare[i])
 			}
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(median(ours), "flow-msgs/s")

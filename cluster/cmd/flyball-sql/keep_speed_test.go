@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
 
 var keptOrders = flag.Int("orders", 10_000, "number of orders for TestKeepSpeed")
@@ -31,10 +32,12 @@ CREATE UNIQUE INDEX ON daily (region, day)`
 
 // TestKeepSpeed logs how long an application waits to read its own write, at 100 transactions a second:
 //
-//	go test -run TestKeepSpeed -v . -long -orders 1000000
+//	make measure NAME=wait
 func TestKeepSpeed(t *testing.T) {
 	long.Only(t)
-	a := newAdmin(t, fmt.Sprintf(salesSQL, *keptOrders))
+	t.Parallel()
+	server := pgserver.Start(t, "fsync = on", "shared_buffers = 128MB") // PostgreSQL's defaults
+	a := adminOf(t, server.URL(), fmt.Sprintf(salesSQL, *keptOrders))
 	began := time.Now()
 	a.live("daily")
 	t.Logf("%d orders are live after %v; fsync is %s", *keptOrders, time.Since(began), a.answer("SHOW fsync"))
@@ -56,19 +59,21 @@ func TestKeepSpeed(t *testing.T) {
 		}
 	})
 
-	measure := func(statement string, n int) {
-		took := make([]time.Duration, n)
+	measure := func(name, statement string, n int) (row string) {
+		took := make([]int64, n)
 		for i := range took {
 			time.Sleep(rand.N(50 * time.Millisecond)) // so that the calls are not in step with the job's commits
 			a.do(sell())
 			began := time.Now()
 			a.do(statement)
-			took[i] = time.Since(began).Round(100 * time.Microsecond)
+			took[i] = time.Since(began).Round(time.Millisecond).Milliseconds()
 		}
 		slices.Sort(took)
-		t.Logf("%s, %d times: least %v, median %v, p99 %v", statement, n, took[0], took[n/2], took[n*99/100])
+		return fmt.Sprintf("| `%s` | %d | %d | %d | %d |\n", name, n, took[0], took[n/2], took[n*99/100])
 	}
-	measure(callWait, 500)
-	measure("REFRESH MATERIALIZED VIEW CONCURRENTLY daily", 5)
+	table := "| ms | calls | least | median | p99 |\n|---|---|---|---|---|\n"
+	table += measure("flyball_wait", callWait, 500)
+	table += measure("REFRESH CONCURRENTLY", "REFRESH MATERIALIZED VIEW CONCURRENTLY daily", 5)
+	t.Log("\n" + table)
 	t.Log(strings.TrimSpace(a.run(0, a.keep("-verify"))))
 }

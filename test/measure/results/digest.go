@@ -86,6 +86,25 @@ func balanceDigest(report string) string {
 	return columns("hotspot", "static, 1,000 points a second", "ratio")(speeds) + "\n" + estimates
 }
 
+// queuesDigest compares the rates that BenchmarkRead of test/queues has logged for each turn.
+func queuesDigest(out string) string {
+	text := heading("source", "flow, 1,000 messages a second", "÷ bare consumer")
+	for _, source := range []struct{ name, title string }{
+		{"nats-stream", "NATS, a stream"},
+		{"nats-consumer", "NATS, a work queue"},
+		{"rabbitmq", "RabbitMQ"},
+		{"mqtt", "Mosquitto"},
+		{"redis", "Redis"},
+	} {
+		flow := numbers(source.name+`: flow (\d+)/s`, out)
+		bare := numbers(source.name+`: flow \d+/s, bare (\d+)/s`, out)
+		if flow != nil {
+			text += row(source.title, measure.SpreadOf(flow).Cell(1e-3, 0), measure.RatioOf(flow, bare).Cell(2))
+		}
+	}
+	return text
+}
+
 func transferDigest(out string) string {
 	text := heading("", "MB for each second of CPU time", "memory of the sender, MB", "of the receiver")
 	var speeds [2][]float64

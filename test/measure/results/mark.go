@@ -74,8 +74,8 @@ func (v survey) checkCode(m mark) error {
 var (
 	noCode = regexp.MustCompile(`\.(md|svg)$|_test\.go$|/testdata/|^docs/|` +
 		`^test/(check|inspect|lake|language|released|system|measure/results)/`)
-	measuring = regexp.MustCompile(`^(test/measure/bench/.*|test/system/e2e/failover|` +
-		`cluster/cmd/flyball-transfer/judge)_test\.go$`)
+	measuring = regexp.MustCompile(`^(test/measure/bench/.*|test/system/e2e/failover|test/queues/.*|` +
+		`cluster/cmd/flyball-sql/keep_speed|cluster/cmd/flyball-transfer/judge)_test\.go$`)
 )
 
 // codeLines returns the lines that are about code. Each has a word and a path.

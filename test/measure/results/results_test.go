@@ -114,3 +114,15 @@ func TestFlinkDigest(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestQueuesDigest(t *testing.T) {
+	got := queuesDigest(`
+		x_test.go:1: mqtt: flow 40000/s, bare 20000/s
+		x_test.go:1: mqtt: flow 66000/s, bare 22000/s
+		x_test.go:1: redis: flow 88000/s, bare 80000/s
+		x_test.go:1: redis: flow 120000/s, bare 100000/s`)
+	want := "| Mosquitto | 53 (40 – 66) | 2.50 (2.00 – 3.00) |\n| Redis | 104 (88 – 120) | 1.15 (1.10 – 1.20) † |\n"
+	if !strings.HasSuffix(got, "---|\n"+want) {
+		t.Errorf("got\n%swant the rows\n%s", got, want)
+	}
+}

@@ -30,6 +30,8 @@ var sections = []section{
 	{"sql", 5, target("sql"), "-format json", "-format json -query q2 -n 30000 -rounds 1 -warm 1", "",
 		columns("query", "SQL / Go", "SQL / Flink")},
 	{"views", 2, target("views"), "-rounds 3", "-rounds 1 -scale 0.02", "views.md", tables},
+	{"wait", 2, target("wait"), "-orders 1000000", "-orders 10000", "", tables},
+	{"queues", 10, target("queues"), "-messages 100000", "-messages 1000 -benchtime 2x", "", queuesDigest},
 	{"flights", 2, "make measure NAME=flights IN=%s", `"$IN"`, "examples/flights/data/flights-sample.csv.gz",
 		"", tables},
 	{"hand", 3, target("hand"), "-pairs 3", "-pairs 1 -scale 0.02", "hand.md",
