@@ -41,6 +41,12 @@ func tables(out string) (text string) {
 	return text
 }
 
+// withoutMeans returns a digest without its rows of means, in which ratios that are noise would count as results.
+func withoutMeans(digest func(string) string) func(string) string {
+	means := regexp.MustCompile(`(?m)^.*\| \*\*mean of .*\n`)
+	return func(out string) string { return means.ReplaceAllString(digest(out), "") }
+}
+
 // columns returns a digest with some columns of a table.
 func columns(titles ...string) func(string) string {
 	return func(out string) string {

@@ -115,6 +115,15 @@ func TestFlinkDigest(t *testing.T) {
 	}
 }
 
+func TestWithoutMeans(t *testing.T) {
+	first := heading("load", "operator", "ratio") + row("50 %", "running", "0.55 †")
+	second := row("70 %", "running", "0.82")
+	got := withoutMeans(tables)(first + row("50 %", "**mean of 2**", "**0.85**") + second)
+	if want := first + second + "\n"; got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
 func TestQueuesDigest(t *testing.T) {
 	got := queuesDigest(`
 		x_test.go:1: mqtt: flow 40000/s, bare 20000/s
