@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/nats
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270103173427-8f6e060927de
+	github.com/flyball-stream/flyball v0.0.0-20270104031646-e099e077399d
 	github.com/nats-io/nats.go v1.56.0
 	github.com/nats-io/nkeys v0.4.17
 )
