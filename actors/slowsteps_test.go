@@ -177,8 +177,14 @@ func TestSlowSinksAreKeptBusy(t *testing.T) {
 					got, checkpoint := behindSink(t, p, f, n)
 					t.Logf("%v: %.2f of the rate; a checkpoint takes %v, and %v without channels",
 						f, got/want, checkpoint, direct)
-					if got < 0.9*want {
-						t.Errorf("%v: got %.0f records a second, want 0.9 of %.0f", f, got, want)
+					// A single sender fills some batches only in part, as the scheduler orders the credits of one
+					// instant. If only calls cost time, that takes up to 12% of the rate.
+					share := 0.9
+					if f.splits == 1 && p.each == 0 {
+						share = 0.85
+					}
+					if got < share*want {
+						t.Errorf("%v: got %.0f records a second, want %v of %.0f", f, got, share, want)
 					}
 					// Each sender has a record in flight to each subtask, and keys favor some of them.
 					limit := 2*direct + 2*time.Second + 2*p.period() + time.Duration(3*n)*p.each
