@@ -358,7 +358,7 @@ measure/views: ## Compare the first load of flyball-sql keep with REFRESH MATERI
 
 measure/wait: ## Compare the time until a write shows in a kept view with that of a refresh (2 minutes)
 	programs=$$(test/servers/postgres.sh programs "$(SERVERS)/postgres"); POSTGRES_PROGRAMS="$$programs" \
-		go test -C cluster/cmd/flyball-sql -count=1 -v -run TestKeepSpeed . -long -orders 1000000 $(FLAGS)
+		go test -C cluster/cmd/flyball-sql -count=1 -v -run TestKeepSpeed . -long -orders 1000000 -waits 500 $(FLAGS)
 
 measure/kafka: ## Compare a flow from Kafka to Kafka with Flink's, in out/kafka.md; needs Java and Maven
 	@mkdir -p out

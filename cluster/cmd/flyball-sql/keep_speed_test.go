@@ -17,7 +17,11 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
 
-var keptOrders = flag.Int("orders", 10_000, "number of orders for TestKeepSpeed")
+// The defaults let a busy machine finish within the deadline of newUser.
+var (
+	keptOrders = flag.Int("orders", 10_000, "number of orders for TestKeepSpeed")
+	timedWaits = flag.Int("waits", 50, "number of calls of flyball_wait that TestKeepSpeed times")
+)
 
 const salesSQL = `
 CREATE TABLE customers (id int PRIMARY KEY, region int NOT NULL);
@@ -72,7 +76,7 @@ func TestKeepSpeed(t *testing.T) {
 		return fmt.Sprintf("| `%s` | %d | %d | %d | %d |\n", name, n, took[0], took[n/2], took[n*99/100])
 	}
 	table := "| ms | calls | least | median | p99 |\n|---|---|---|---|---|\n"
-	table += measure("flyball_wait", callWait, 500)
+	table += measure("flyball_wait", callWait, *timedWaits)
 	table += measure("REFRESH CONCURRENTLY", "REFRESH MATERIALIZED VIEW CONCURRENTLY daily", 5)
 	t.Log("\n" + table)
 	t.Log(strings.TrimSpace(a.run(0, a.keep("-verify"))))
