@@ -75,7 +75,7 @@ IN :=
 OLD :=
 # SERVERS is the directory in which servers are installed.
 SERVERS ?= $(HOME)/.cache/flyball/servers
-# VERSION is the number of a release, such as v0.6.0.
+# VERSION is the number of a release, such as v0.7.0.
 VERSION :=
 # RECORD is a file to which each level appends its result.
 RECORD :=
@@ -193,8 +193,8 @@ stress measure:
 pin: ## Commit the versions at which the modules require each other, so that they install from this branch
 	test/kit/pin
 
-release: ## Make the release VERSION=v0.6.0 once the deep tier has passed: date the changelog, pin the modules to it, and tag them
-	@[[ -n "$(VERSION)" ]] || { echo "set VERSION to the number of the release, such as v0.6.0" >&2; exit 2; }
+release: ## Make the release VERSION=v0.7.0 once the deep tier has passed: date the changelog, pin the modules to it, and tag them
+	@[[ -n "$(VERSION)" ]] || { echo "set VERSION to the number of the release, such as v0.7.0" >&2; exit 2; }
 	@test/kit/pin -n "$(VERSION)"
 	@$(DEEP) verify
 	test/kit/pin "$(VERSION)"
