@@ -145,36 +145,49 @@ func (j *Job) loadDurable() (m *snapshot.Manifest, err error) {
 	return m, err
 }
 
-// shareSavepoints gives all hosts the manifests of the savepoints before the first checkpoint of the attempt. With
-// that checkpoint any of the hosts may lead the next attempt, and would delete the savepoints that it does not
-// know.
+// shareSavepoints calls sendSavepoints before the first checkpoint of the attempt, and after a host has joined.
 func (c *checkpoints) shareSavepoints() error {
 	if c.savepointsShared || len(c.currentHosts()) == 1 && c.job.cfg.Replicas == nil {
 		return nil
 	}
-	store := c.job.host.Store
-	c.scattered = nil
-	for _, info := range store.List() {
+	sent, err := sendSavepoints(c.ctx, c.job, c.order.Generation, c.otherHosts())
+	if err != nil {
+		return err
+	}
+	c.savepointsShared, c.scattered = true, nil
+	for _, m := range sent {
+		if len(c.lostStores(m)) > 0 {
+			c.scattered = append(c.scattered, m.ID)
+		}
+	}
+	c.job.stats.setScattered(c.scattered)
+	return nil
+}
+
+// sendSavepoints gives hosts the manifests of a job's savepoints, and returns the manifests.
+//
+// Invariant: a host gets the latest checkpoint only after the savepoints. With that checkpoint it may lead the next
+// attempt, and would delete the savepoints that it does not know.
+func sendSavepoints(
+	ctx context.Context, j *Job, g snapshot.Generation, hosts []string,
+) (sent []*snapshot.Manifest, err error) {
+	for _, info := range j.host.Store.List() {
 		if info.Kind != snapshot.Savepoint {
 			continue
 		}
-		m, err := store.Load(info.ID)
-		if c.isUnreadable(info.ID, err) {
+		m, err := j.host.Store.Load(info.ID)
+		if isUnreadable(j, info.ID, err) {
 			continue
 		}
 		if err == nil {
-			err = c.replaceManifest(c.ctx, m)
+			_, err = j.host.AskEach(ctx, hosts, func(string) any { return message.SaveManifest{Manifest: m, Replace: g} })
 		}
 		if err != nil {
-			return fmt.Errorf("tell all hosts of savepoint %d: %w", info.ID, err)
+			return nil, fmt.Errorf("tell all hosts of savepoint %d: %w", info.ID, err)
 		}
-		if len(c.lostStores(m)) > 0 {
-			c.scattered = append(c.scattered, info.ID)
-		}
+		sent = append(sent, m)
 	}
-	c.savepointsShared = true
-	c.job.stats.setScattered(c.scattered)
-	return nil
+	return sent, nil
 }
 
 // replaceManifest replaces the manifests that the other hosts have of a checkpoint.
@@ -193,13 +206,13 @@ func (c *checkpoints) lostStores(m *snapshot.Manifest) []string {
 
 // isUnreadable reports whether a savepoint is damaged or has been deleted in the meantime. A damaged savepoint
 // stays as it is.
-func (c *checkpoints) isUnreadable(id uint64, err error) bool {
+func isUnreadable(j *Job, id uint64, err error) bool {
 	if errors.Is(err, snapshot.ErrNotFound) {
 		return true
 	}
 	_, damaged := errors.AsType[snapshot.Damage](err)
 	if damaged {
-		c.job.cfg.Logger.Error("a savepoint cannot be read whole; it is left as it is", "checkpoint", id, "err", err)
+		j.cfg.Logger.Error("a savepoint cannot be read whole; it is left as it is", "checkpoint", id, "err", err)
 	}
 	return damaged
 }
@@ -239,7 +252,7 @@ func (c *checkpoints) copySavepoints(ctx context.Context) error {
 	for len(c.scattered) > 0 {
 		copySavepointPoint.Hit()
 		id := c.scattered[0]
-		if err := c.copySavepoint(ctx, id); err != nil && !c.isUnreadable(id, err) {
+		if err := c.copySavepoint(ctx, id); err != nil && !isUnreadable(c.job, id, err) {
 			return fmt.Errorf("copy savepoint %d: %w", id, err)
 		}
 		c.scattered = c.scattered[1:]

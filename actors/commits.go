@@ -173,6 +173,11 @@ func (r logRecovery) foldBucket(ctx context.Context) (skipped bool, err error) {
 // save makes a fold durable, in the order of any checkpoint.
 func (r logRecovery) save(ctx context.Context, m *snapshot.Manifest) error {
 	j := r.job
+	if others := j.otherHosts(); len(others) > 0 { // one of them may be new
+		if _, err := sendSavepoints(ctx, j, r.generation, others); err != nil {
+			return err
+		}
+	}
 	save := func(string) any { return message.SaveManifest{Manifest: m, Replace: r.generation} }
 	if _, err := j.host.AskEach(ctx, j.otherHosts(), save); err != nil {
 		return err

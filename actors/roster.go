@@ -243,7 +243,7 @@ func (h *hold) vacate(name, heir string) error {
 			continue
 		}
 		m, err := own.Load(info.ID)
-		if h.checkpoints.isUnreadable(info.ID, err) || err == nil && !slices.Contains(m.Stores(), store) {
+		if isUnreadable(h.job, info.ID, err) || err == nil && !slices.Contains(m.Stores(), store) {
 			continue
 		}
 		if err == nil {

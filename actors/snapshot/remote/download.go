@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
@@ -64,6 +65,9 @@ func (d download) replaceState(ctx context.Context) (skipped bool, err error) {
 	if err := d.fetchSavepoints(ctx); err != nil {
 		return false, err
 	}
+	if err := d.shareSavepoints(ctx); err != nil {
+		return false, err
+	}
 	if s.damage != nil || s.head.Behind {
 		if err := d.skipNumbers(); err != nil {
 			return false, err
@@ -108,6 +112,31 @@ func (d download) fetchSavepoints(ctx context.Context) error {
 				"without the savepoint, delete %s/%s", k.Info.ID, err, s.url, k.Version))
 		} else if err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// shareSavepoints gives the other hosts the manifests of the savepoints that the store keeps without a download. With
+// the head any host may lead the next attempt, and would delete the savepoints that it does not know.
+func (d download) shareSavepoints(ctx context.Context) error {
+	if len(d.crew.Others) == 0 {
+		return nil
+	}
+	for _, c := range d.cfg.Store.List() {
+		if !d.found.isEarlierSavepoint(c) || slices.Contains(d.fetched, c.ID) {
+			continue
+		}
+		m := load(d.cfg.Store, c)
+		if m == nil { // it is damaged, and stays as it is
+			continue
+		}
+		err := d.begin(ctx)
+		if err == nil {
+			err = d.crew.tellOthers(ctx, message.SaveManifest{Manifest: m, Replace: d.cfg.Generation})
+		}
+		if err != nil {
+			return fmt.Errorf("tell all hosts of savepoint %d: %w: %w", c.ID, ErrInterrupted, err)
 		}
 	}
 	return nil
