@@ -17,9 +17,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/flyball-stream/flyball/cluster"
+	"github.com/flyball-stream/flyball/cluster/internal/lease"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
@@ -33,6 +35,7 @@ import (
 type cable struct {
 	blob.Store
 	isCut   atomic.Bool
+	isLate  atomic.Bool // the next write of the lease cuts the cable
 	hasLost atomic.Bool // requests for the lease fail
 	cost    operator.CommitCost
 }
@@ -46,6 +49,10 @@ func (c *cable) await(ctx context.Context) {
 }
 
 func (c *cable) Put(ctx context.Context, name string, body io.ReaderAt, size int64) error {
+	if name == "lease" && c.isLate.Swap(false) {
+		ctx = context.WithoutCancel(ctx) // it is on its way
+		c.isCut.Store(true)
+	}
 	c.await(ctx)
 	return c.Store.Put(ctx, name, body, size)
 }
@@ -139,6 +146,7 @@ func takeTurns(t *testing.T, seed uint64) {
 	for range 5 {
 		time.Sleep(time.Duration(rnd.IntN(4000)) * time.Millisecond)
 		old, shown, limit := leader, awaitCount(t, leader.Job, 3, 0), 5*time.Second
+		synctest.Wait() // TestLateRenewal has the cut within a renewal
 		fault := rnd.IntN(3)
 		switch fault {
 		case 0:
@@ -169,6 +177,30 @@ func takeTurns(t *testing.T, seed uint64) {
 			return !s.Leads && s.Ready && s.Err == nil && len(s.Findings) == 0 && time.Since(s.AsOf) < 4*time.Second
 		})
 	}
+}
+
+// TestLateRenewal lets a renewal arrive after another replica has taken over. The store cannot compare and swap, so the
+// successor loses the lease. That costs one more takeover, and no result.
+func TestLateRenewal(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		store := blobtest.NewMemory()
+		old, successor := mustStart(t, store), mustStart(t, store)
+		awaitCount(t, old.Job, 3, 0)
+		old.isLate.Store(true)
+		within(t, 6*time.Second, "a successor", successor.leads)
+		shown := awaitCount(t, successor.Job, 3, 0)
+
+		old.isCut.Store(false)
+		within(t, 2*time.Second, "the loss of the lease", func() bool { return !successor.Status().Leads })
+		both := []*replica{old, successor}
+		within(t, 5*time.Second, "another leader", func() bool { return slices.ContainsFunc(both, (*replica).leads) })
+		leader := both[slices.IndexFunc(both, (*replica).leads)]
+		if got := awaitCount(t, leader.Job, 3, -1); got < shown {
+			t.Fatalf("the count falls from %d to %d", shown, got)
+		}
+		time.Sleep(2 * lease.Duration)
+		awaitCount(t, leader.Job, 3, shown)
+	})
 }
 
 // TestCommitsMeetTheFence has neither a lease nor a checkpoint that could stop the first process.
