@@ -186,8 +186,8 @@ func (s *store) readManifest(b *backlog, m *heldMarker) error {
 	return nil
 }
 
-// awaits reports whether a marker must wait for an entry of its manifest. It does not wait for a marker in its own
-// directory that was rewritten after it, because that one waits for it.
+// awaits reports whether a marker must wait for an entry of its manifest. It does not wait for a younger marker in its
+// own directory, because that one waits for it. Versions only break ties: a marker that is sent again keeps its age.
 func (b *backlog) awaits(m *heldMarker, e manifest.Entry) bool {
 	if b.ledger.Version(e.Path) >= e.Version {
 		return false
@@ -196,7 +196,7 @@ func (b *backlog) awaits(m *heldMarker, e manifest.Entry) bool {
 		return true
 	}
 	sibling := b.Held[hashPath(e.Path)]
-	return sibling == nil || sibling.Version < m.Version
+	return sibling == nil || cmp.Or(sibling.Modified.Compare(m.Modified), cmp.Compare(sibling.Version, m.Version)) < 0
 }
 
 // isThere reports whether the directory has a file that the ledger does not know, with the size and the modification

@@ -286,6 +286,26 @@ func TestMarkerAfterLostFile(t *testing.T) {
 	a.want("r/b r/done", "")
 }
 
+// TestMarkerAfterResentSibling has an older marker that the source has given up and sent again. Its version is then the
+// later one, and each marker names the other.
+func TestMarkerAfterResentSibling(t *testing.T) {
+	a := newArchive(t, nil, func(tree map[string]string) error {
+		if tree["young.done"] != "" && tree["old.done"] == "" {
+			return fmt.Errorf("the younger marker has come first: %q", tree)
+		}
+		return nil
+	})
+	young := cutMarker("young.done", 2, "young", named("old.done", 1))
+	for i := range young {
+		young[i].Modified = modified.Add(time.Second)
+	}
+	a.receive(young, cutMarker("old.done", 4, "old", named("young.done", 2), named("data", 3)))
+	a.receive(cut("data", 3, []byte("data"), 7))
+	if tree := readTree(t, a.dir); len(tree) != 3 {
+		t.Errorf("the archive has %q, want both markers and the data", tree)
+	}
+}
+
 func TestMarkerAfterRefusedFile(t *testing.T) {
 	a := newArchive(t, nil, nil)
 	write(t, a.dir, "r/a", "foreign")
