@@ -210,11 +210,11 @@ func isUnreadable(j *Job, id uint64, err error) bool {
 	if errors.Is(err, snapshot.ErrNotFound) {
 		return true
 	}
-	_, damaged := errors.AsType[snapshot.Damage](err)
-	if damaged {
-		j.cfg.Logger.Error("a savepoint cannot be read whole; it is left as it is", "checkpoint", id, "err", err)
+	if d, ok := errors.AsType[snapshot.Damage](err); !ok || d.MayPass() {
+		return false
 	}
-	return damaged
+	j.cfg.Logger.Error("a savepoint cannot be read whole; it is left as it is", "checkpoint", id, "err", err)
+	return true
 }
 
 // Collect frees the disk space of old checkpoints on all hosts and in the bucket. Then it copies the missing parts of

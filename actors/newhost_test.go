@@ -2,8 +2,11 @@ package actors
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
@@ -90,5 +94,25 @@ func TestDownloadBringsSavepoints(t *testing.T) {
 		r.end(true)
 
 		resumeWithNewHost(t, cfg, build, savepoint)
+	})
+}
+
+// TestUnreadSavepointIsNotSkipped fails the read of a savepoint's manifest, which says nothing about the savepoint.
+func TestUnreadSavepointIsNotSkipped(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		build := countSlowly(newLedger[operator.Entry[int, int64]]())
+		r, savepoint := runPastSavepoint(t, Config{Dir: t.TempDir(), Hosts: 1}, build)
+		remove := failpoint.Handle(func(_, path string) error {
+			if filepath.Base(path) == fmt.Sprintf("checkpoint-%08d", savepoint) {
+				return syscall.EMFILE
+			}
+			return nil
+		})
+		_, err := sendSavepoints(t.Context(), r.Job, 0, nil)
+		remove()
+		if !errors.Is(err, syscall.EMFILE) {
+			t.Errorf("got %v, want %v", err, syscall.EMFILE)
+		}
+		r.end(true)
 	})
 }

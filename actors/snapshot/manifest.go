@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 )
 
 // A Generation numbers the owners of a state directory. Each call of [Store.Begin] starts a new generation, and writes
@@ -273,6 +275,10 @@ func (d Damage) Error() string {
 
 // Unwrap returns Err.
 func (d Damage) Unwrap() error { return d.Err }
+
+// MayPass reports whether the system has failed to read a manifest, so that the next read may succeed. An I/O error
+// of a segment does not count, because it may be a bad sector.
+func (d Damage) MayPass() bool { return d.Checkpoint != 0 && d.Step == "" && volume.FailedIO(d.Err) }
 
 // Splits returns the splits of all sources. It returns nil for a nil manifest.
 func (m *Manifest) Splits() (all []SplitOffset) {

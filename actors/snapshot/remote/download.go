@@ -127,11 +127,16 @@ func (d download) shareSavepoints(ctx context.Context) error {
 		if !d.found.isEarlierSavepoint(c) || slices.Contains(d.fetched, c.ID) {
 			continue
 		}
-		m := load(d.cfg.Store, c)
-		if m == nil { // it is damaged, and stays as it is
+		m, err := d.cfg.Store.Load(c.ID)
+		switch damage, ok := errors.AsType[snapshot.Damage](err); {
+		case errors.Is(err, snapshot.ErrNotFound): // the user has deleted it in the meantime
 			continue
+		case ok && !damage.MayPass():
+			d.bucket.log.Error("a savepoint cannot be read whole; it is left as it is", "checkpoint", c.ID, "err", err)
+			continue
+		case err == nil:
+			err = d.begin(ctx)
 		}
-		err := d.begin(ctx)
 		if err == nil {
 			err = d.crew.tellOthers(ctx, message.SaveManifest{Manifest: m, Replace: d.cfg.Generation})
 		}
