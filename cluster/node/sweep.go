@@ -86,17 +86,19 @@ func (s sweeper) rest(j *job, committed *controlv1.Job) {
 	})
 }
 
-// isGone reports whether a peer has been away for so long that membership no longer looks for it, and nothing waits for
-// it. Nodes whose names change with each start would otherwise be dialed forever.
+// isGone reports whether a peer has been removed, or has been away for so long that membership no longer looks for it,
+// and nothing waits for it. Nodes whose names change with each start would otherwise be dialed forever.
+//
+// The link of a removed node may end only after the member list has forgotten the node.
 func (s sweeper) isGone(p link.State, state *controlv1.State) bool {
-	n := s.node
-	if p.Away < member.SearchTime {
+	n, isRemoved := s.node, slices.Contains(state.GetRemovedNodes(), p.Name)
+	if p.Connected || !isRemoved && p.Away < member.SearchTime {
 		return false
 	}
 	if _, isMember := n.findMember(p.Name); isMember {
 		return false
 	}
-	if slices.Contains(state.GetRemovedNodes(), p.Name) {
+	if isRemoved {
 		return true
 	}
 	for _, j := range state.GetJobs() {

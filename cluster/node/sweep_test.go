@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
@@ -138,4 +139,26 @@ func TestNodesThatAreGone(t *testing.T) {
 		tc.start("e", joining)
 		tc.await("a has met e again", func() (bool, any) { return a.network.Session("e") != nil, nil })
 	})
+}
+
+// TestLinkOutlastsRemoval removes a node that has left the member list, and whose link ends later.
+func TestLinkOutlastsRemoval(t *testing.T) { simulateOnly(t, testLinkOutlastsRemoval) }
+
+func testLinkOutlastsRemoval(t *testing.T) {
+	tc := startClusterWith(t, oneServer, "a", "b")
+	a := tc.nodes["a"]
+	if err := tc.nodes["b"].members.Leave(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	tc.await("b can be removed", func() (bool, any) {
+		_, err := a.RemoveNode(t.Context(), &nodev1.RemoveNodeRequest{Name: "b"})
+		return err == nil, err
+	})
+	synctest.Wait()
+	if s, _ := a.network.State("b"); !s.Connected {
+		t.Fatalf("the link has ended before the removal: %+v", s)
+	}
+
+	tc.stop("b")
+	tc.await("a has forgotten b", func() (bool, any) { return len(a.peerNames()) == 0, a.peerNames() })
 }
