@@ -62,10 +62,18 @@ func (c *Control) ReadBarrier(ctx context.Context) error {
 // Remove asks the cluster to forget a node that will not come back: it loses its vote, and its name is among the
 // RemovedNodes of the state until it does come back. A node that is there is refused.
 func (c *Control) Remove(ctx context.Context, name string) error {
+	if err := c.checkAbsent(name); err != nil {
+		return err
+	}
+	return c.Apply(ctx, removal(name, false))
+}
+
+// checkAbsent refuses the removal of a node that this one sees.
+func (c *Control) checkAbsent(name string) error {
 	if slices.ContainsFunc(c.known(), func(n Node) bool { return n.Name == name }) {
 		return fmt.Errorf("remove node %s: it is there; stop it first", name)
 	}
-	return c.Apply(ctx, removal(name, false))
+	return nil
 }
 
 // removal returns the command that removes a node, or takes that back.
@@ -109,6 +117,11 @@ func (c *Control) askLeader(ctx context.Context, command *controlv1.Command) (*c
 func (c *Control) propose(command *controlv1.Command) *controlv1.Answer {
 	if command.Format > MaxFormat {
 		return newAnswer(0, fmt.Errorf("the leader, node %s, does not know this command and needs an update", c.Name))
+	}
+	if r := command.GetRemoveNode(); r != nil && !r.Back {
+		if err := c.checkAbsent(r.Name); err != nil { // the leader would take the removal back at once
+			return newAnswer(0, err)
+		}
 	}
 	data, err := proto.Marshal(command)
 	if err != nil {

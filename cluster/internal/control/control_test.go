@@ -321,6 +321,20 @@ func TestRemoved(t *testing.T) {
 	})
 }
 
+// TestRemovalOfNodeThatLeaderSees asks a follower that has lost sight of a node. The leader would undo the removal.
+func TestRemovalOfNodeThatLeaderSees(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		w := three(t)
+		leader := w.leader(0)
+		unseen, follower := w.otherNodes(leader)[0], w.nodes[w.otherNodes(leader)[1]]
+		follower.SetNodes([]Node{follower.Self(), w.nodes[leader].Self()})
+		err := follower.Remove(t.Context(), unseen)
+		if err == nil || !strings.Contains(err.Error(), "stop it first") {
+			t.Errorf("got %v, want a refusal", err)
+		}
+	})
+}
+
 // TestSnapshot checks that a restarted node and a new one get the state from a snapshot when the log has been cut.
 func TestSnapshot(t *testing.T) {
 	virtual.TestOrLive(t, func(t *testing.T) {
