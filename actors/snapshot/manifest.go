@@ -3,6 +3,7 @@ package snapshot
 import (
 	"fmt"
 	"iter"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -277,8 +278,10 @@ func (d Damage) Error() string {
 func (d Damage) Unwrap() error { return d.Err }
 
 // MayPass reports whether the system has failed to read a manifest, so that the next read may succeed. An I/O error
-// of a segment does not count, because it may be a bad sector.
-func (d Damage) MayPass() bool { return d.Checkpoint != 0 && d.Step == "" && volume.FailedIO(d.Err) }
+// of a segment or of a replica does not count, because it may be a bad sector.
+func (d Damage) MayPass() bool {
+	return d.Path == manifestIn(filepath.Dir(d.Path), d.Checkpoint) && volume.FailedIO(d.Err)
+}
 
 // Splits returns the splits of all sources. It returns nil for a nil manifest.
 func (m *Manifest) Splits() (all []SplitOffset) {
