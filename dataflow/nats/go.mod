@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/nats
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270104133933-999e718dc6cb
+	github.com/flyball-stream/flyball v0.0.0-20270104134303-d380ccee1449
 	github.com/nats-io/nats.go v1.56.0
 	github.com/nats-io/nkeys v0.4.17
 )

@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/objects
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270104133933-999e718dc6cb
+	github.com/flyball-stream/flyball v0.0.0-20270104134303-d380ccee1449
 	github.com/minio/minio-go/v7 v7.4.1
 )
 
