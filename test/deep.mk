@@ -99,7 +99,7 @@ deep/kubernetes:
 # The race detector, for the tests that `make race` leaves out. `make stress NAME=sql` has SQL.
 
 # raced runs few cases of all tests of the packages $(1), except $(2), under the race detector.
-raced = @$(PART) 'go test $(RACE) -count=1 -short -run . $(filter-out $(2),$(call packages,$(1)))'
+raced = @$(PART) 'go test $(RACE) -count=1 -timeout 1h -short -run . $(filter-out $(2),$(call packages,$(1)))'
 
 PARTS += race-node
 about.race-node := Run all short tests of nodes under the race detector
