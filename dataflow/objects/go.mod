@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/objects
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270104141302-475b82f35d73
+	github.com/flyball-stream/flyball v0.0.0-20270104154428-c1f78276760d
 	github.com/minio/minio-go/v7 v7.4.1
 )
 
