@@ -436,6 +436,9 @@ func (r *run) stop(ask func()) error {
 
 // end ends the run. With the word "again", one more process must find nothing to do.
 func (r *run) end() error {
+	if r.process.isMoving() { // the end interrupts the move like any other event
+		r.events.Add(1)
+	}
 	if r.End.Has("drain") {
 		if err := r.stop(r.process.Drain); err != nil {
 			return err

@@ -255,7 +255,11 @@ func (p *process) await(d time.Duration) bool {
 // if the job is calm and no other event comes before the answer.
 func (p *process) request(hit string, f func(context.Context) error) {
 	r := p.run
-	isCalm, events := sinceStart() >= max(r.calmFrom, interval) && !r.hasEvent("fail"), r.events.Load()
+	startTime := interval
+	if r.Settings.Has("behind") { // the first attempt waits for two slow writes
+		startTime = 2 * interval
+	}
+	isCalm, events := sinceStart() >= max(r.calmFrom, startTime) && !r.hasEvent("fail"), r.events.Load()
 	mayRefuse := hit != "savepoint" && r.Settings.Has("micro-batches")
 	p.unanswered.Add(1)
 	p.requests.Go(func() {

@@ -29,7 +29,9 @@ func (d *drawing) drawQueues() {
 			continue
 		}
 		words := append(without(l.Words, "Acknowledge", "Urgent", "Committed", "slow"), d.choose(queueOptions)...)
-		if d.Settings.Has("micro-batches") { // these would read one window in each interval
+		// A small window would not keep up. Micro-batches read one in each interval, and a slow bucket delays the
+		// acknowledgements that free it.
+		if d.Settings.Has("micro-batches") || d.Settings.Has("behind") && l.Int("records") >= 100 {
 			words = without(words, "Window")
 		}
 		d.Sources[i].Words = words

@@ -119,7 +119,7 @@ func (p *process) readState() (keyedState, error) {
 	defer cancel()
 	all, reader := keyedState{}, actors.InspectorOf(p.Job).State()
 	for _, s := range reader.Steps() {
-		if s.Keys == nil {
+		if s.Keys == nil || p.run.waitsBehindAtEnd(s.Name) {
 			continue
 		}
 		keys, _, err := reader.List(ctx, s.Name, "", pageSize)
@@ -135,6 +135,16 @@ func (p *process) readState() (keyedState, error) {
 		}
 	}
 	return all, nil
+}
+
+// waitsBehindAtEnd reports whether a step waits for a watermark that a step with AtEnd holds back. A restore may change
+// its state: the hold is a lower bound, which a running flow keeps from the records that were replaced, and a restored
+// one takes from those that are left.
+func (r *run) waitsBehindAtEnd(name string) bool {
+	return slices.ContainsFunc(r.Steps, func(s Step) bool {
+		return strings.HasPrefix(name, s.Name) && r.models[s.Name].waits &&
+			slices.ContainsFunc(s.Inputs, func(input string) bool { return r.models[input].atEnd })
+	})
 }
 
 // pageSize limits the keys of a step, and the entries of a key, that are compared.
