@@ -27,7 +27,8 @@
 //   - A calm job carries out each request for a savepoint, a rescale or a move.
 //   - A source is never acknowledged beyond the checkpoint that would survive a crash, and in the end completely.
 //   - A flow that resumes from a copy of a checkpoint completes the output. This is tried for the latest checkpoint,
-//     the savepoints, a random checkpoint, and some in backfills. The latest must also restore the live state.
+//     the savepoints, a random checkpoint, and some in backfills. The latest must also restore the live state,
+//     except where the watermark may then advance: with Advance, and behind a step with AtEnd.
 //   - A flipped bit or a deleted volume heals after a scrub and a checkpoint, or with a stop.
 //   - No goroutine, open file or pending file is left, and no volume or pack that the checkpoints do not need.
 //

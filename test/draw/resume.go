@@ -137,9 +137,9 @@ func (p *process) readState() (keyedState, error) {
 	return all, nil
 }
 
-// waitsBehindAtEnd reports whether a step waits for a watermark that a step with AtEnd holds back. A restore may change
-// its state: the hold is a lower bound, which a running flow keeps from the records that were replaced, and a restored
-// one takes from those that are left.
+// waitsBehindAtEnd reports whether a step waits for a watermark that a step with AtEnd holds back. A restore may raise
+// that watermark, and so change the waiting step's state. A running flow holds it at the earliest record that has
+// arrived, even if a later record has replaced it. A restored flow knows only the records that are still held.
 func (r *run) waitsBehindAtEnd(name string) bool {
 	return slices.ContainsFunc(r.Steps, func(s Step) bool {
 		return strings.HasPrefix(name, s.Name) && r.models[s.Name].waits &&
