@@ -32,6 +32,8 @@ type Trial struct {
 	IsOwner bool
 	// GoesBack says that a user has chosen Restored, although there are later checkpoints.
 	GoesBack bool
+	// Consent is as in [Site].
+	Consent Consent
 	// IsStart says that this process runs the flow if all checks pass, so it needs its ports now.
 	IsStart bool
 	// IsRepeated says that the run has passed the checks before. A connector that repeats them when it opens may
@@ -79,7 +81,7 @@ func (t Trial) Site() Site {
 		Rereads: t.Rereads, Host: t.Host, Interval: t.Interval, Log: slog.New(slog.DiscardHandler),
 		Count: func(string, int64) {}, Gauge: func(string, func() float64) {}, Wait: wait, Idle: wait,
 	}
-	s.Job = t.Job
+	s.Job, s.Consent = t.Job, t.Consent
 	if t.Dir != nil {
 		s.Dir = func() (string, error) { return t.Dir(t.Step), nil }
 	}
