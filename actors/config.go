@@ -48,6 +48,8 @@ type Config struct {
 	From uint64
 	// FromLabel, if set, makes From act once for each label.
 	FromLabel string
+	// Consent is what the user accepts for the return to From. Connectors get it only while From is in effect.
+	Consent operator.Consent
 	// DropState allows a restore to discard the contents of a checkpoint that the flow cannot take over, see
 	// [restore.Error]. Discarded state starts empty. Discarded output that a sink had prepared but not committed is
 	// lost.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
@@ -12,6 +13,14 @@ import (
 
 // goesBackOnce reports whether From depends on the label of the latest checkpoint.
 func (c Config) goesBackOnce() bool { return c.From != 0 && c.FromLabel != "" }
+
+// consentTo returns the consent of a start from the checkpoint that the user has named, or from the latest for 0.
+func (c Config) consentTo(from uint64) operator.Consent {
+	if from == 0 {
+		return operator.Consent{}
+	}
+	return c.Consent
+}
 
 // hasGoneBack reports whether a checkpoint, which may be nil, follows a start with the same FromLabel.
 func (c Config) hasGoneBack(latest *snapshot.Manifest) bool {

@@ -46,7 +46,8 @@ func ResumeContext(ctx context.Context, g *plan.Graph, cfg Config) (*Resumption,
 		return nil, err
 	}
 	r := &Resumption{}
-	p, err := r.findState(ctx, g, withoutSpentFrom(ctx, g, cfg))
+	cfg = withoutSpentFrom(ctx, g, cfg)
+	p, err := r.findState(ctx, g, cfg)
 	if p.store != nil {
 		defer p.store.Close() // a view has nothing to lose
 	}
@@ -63,6 +64,7 @@ func ResumeContext(ctx context.Context, g *plan.Graph, cfg Config) (*Resumption,
 		cfg.Dir, p.lacksFiles = os.TempDir(), true // only for the paths of files that do not exist
 	}
 	t := p.trial(g, cfg)
+	t.Consent = cfg.consentTo(cfg.From)
 	t.Warn = func(text string) {
 		if !slices.Contains(r.Warnings, text) { // a connector may be asked twice
 			r.Warnings = append(r.Warnings, text)

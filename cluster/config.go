@@ -60,6 +60,10 @@ type Config struct {
 	From uint64
 	// FromLabel, such as "undo release 42", makes From act once for each label, in any number of replicas.
 	FromLabel string
+	// AllowRepeats lets sinks write output again after the return to From, and AllowGaps lets the flow go on without
+	// input or output that is lost. Both end with that return. Without From, AllowRepeats lets each start resume from
+	// a bucket that was behind, and AllowGaps is an error.
+	AllowRepeats, AllowGaps bool
 	// DropState discards the saved state of removed or changed steps, at each start. [dataflow.Removed] and
 	// [dataflow.Reset] do that once, and can stay in the code.
 	DropState bool
@@ -76,8 +80,6 @@ type Config struct {
 	Standby bool
 	// CopiesLag lets uploads run in the background, at most this far behind the output.
 	CopiesLag time.Duration
-	// AllowRepeats resumes from a bucket that was behind, and writes some output again.
-	AllowRepeats bool
 
 	// RestartAttempts is the number of restarts in a row before the job fails. Default 10, but 3 for errors in the
 	// flow's own functions; below zero none.

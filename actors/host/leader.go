@@ -42,7 +42,7 @@ func (h *Host) connect(ctx context.Context, order *message.Deploy) (*connector.S
 	at := operator.Site{
 		Flow: h.graph.Flow, State: order.State, Generation: uint64(order.Generation), Kept: order.Kept,
 		Host: h.Name, Interval: h.Interval, Rereads: order.Rereads, Job: order.Job, Bucket: h.BucketURL,
-		Spill: connector.NewSpill(h.Dir, h.Bucket, h.BucketURL, order.Generation, h.Log),
+		Spill: connector.NewSpill(h.Dir, h.Bucket, h.BucketURL, order.Generation, h.Log), Consent: order.Consent,
 	}
 	if order.Restored != nil {
 		at.Restored = order.Restored.ID

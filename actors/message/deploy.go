@@ -23,6 +23,7 @@ type Deploy struct {
 	Declared    map[string][]string // the states of each step
 	Kept        []uint64            // checkpoints and savepoints that the leader's store has; the host deletes others
 	Rereads     map[string]string   // see [operator.Site]
+	Consent     operator.Consent    // likewise
 	Job         operator.Job
 
 	// Joins says that the attempt is running, and that its assignment has no task on the host.

@@ -18,8 +18,8 @@ const general = "Other"
 
 var flagTopics = []topic{
 	{"Running", "state http parallelism interval flow"},
-	{"Checkpoints", "job retain timeout from from-label drop-state reread lower-watermarks " +
-		"copies-url copies-lag allow-repeats"},
+	{"Checkpoints", "job retain timeout from from-label allow-repeats allow-gaps drop-state reread " +
+		"lower-watermarks copies-url copies-lag"},
 	{"Failures", "restart-attempts restart-backoff stop-timeout standby"},
 	{"Goals", "latency recovery memory disk spill-dir"},
 	{"Speed", "governor balance credits credit-bytes linger batch batch-checkpoint"},

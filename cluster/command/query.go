@@ -12,7 +12,8 @@ const queryFile = "query"
 
 // flagsOfJob are the flags that tie a run to a job's state or address.
 var flagsOfJob = []string{
-	"state", "job", "copies-url", "copies-lag", "standby", "from", "from-label", "reread", "spill-dir", "http",
+	"state", "job", "copies-url", "copies-lag", "standby", "from", "from-label", "allow-gaps", "reread", "spill-dir",
+	"http",
 }
 
 // isolateQuery makes the run of a query a separate job, without state. The environment may belong to the script's

@@ -2,12 +2,14 @@ package command
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/governor"
 )
 
@@ -43,7 +45,8 @@ type settings struct {
 
 	CopiesURL    string        `flag:"copies-url" help:"bucket or database for checkpoints, such as s3://bucket/prefix"`
 	CopiesLag    time.Duration `want:"0 or more" help:"upload to -copies-url in the background, at most this late"`
-	AllowRepeats bool          `help:"resume from a bucket that was behind, and write some output again"`
+	AllowRepeats bool          `help:"write output again after -from, or from a bucket that was behind"`
+	AllowGaps    bool          `help:"after -from, go on without input or output that is lost"`
 	Standby      bool          `help:"take turns with the replicas that share -copies-url: one leads, the others wait"`
 
 	RestartAttempts int           `default:"10" want:"0 or more" help:"restarts in a row; unless set, 3 if your code fails"`
@@ -111,6 +114,10 @@ func (s *settings) check() error {
 	if s.CopiesLag > 0 && s.CopiesURL == "" {
 		return fmt.Errorf("-copies-lag %v: name the bucket with -copies-url", s.CopiesLag)
 	}
+	if s.AllowGaps && s.From == 0 {
+		return errors.New("-allow-gaps: it accepts the losses of one return; name the checkpoint or commit with " +
+			"-from, or leave the flag out")
+	}
 	return cmp.Or(s.checkStandby(), s.checkTuning())
 }
 
@@ -130,6 +137,7 @@ func (s *settings) config() actors.Config {
 		Dir: s.State, SpillDir: s.SpillDir, Parallelism: s.Parallelism, Retain: s.Retain, From: s.From,
 		CheckpointInterval: s.Interval, CheckpointTimeout: s.Timeout, DropState: s.DropState,
 		Reread: s.Reread, LowerWatermarks: s.LowerWatermarks, FromLabel: s.FromLabel,
+		Consent: operator.Consent{Repeats: s.AllowRepeats, Gaps: s.AllowGaps},
 		Restart: actors.RestartPolicy{Attempts: s.RestartAttempts, Backoff: s.RestartBackoff},
 		Window:  governor.Window{Batches: s.Credits, Bytes: s.CreditBytes},
 		Linger:  s.Linger, StopTimeout: s.StopTimeout, Goals: goals, Balance: balancings[s.Balance],

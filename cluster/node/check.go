@@ -69,6 +69,9 @@ func (n *Node) checkSubmission(ctx context.Context, name string, f builtFlow) er
 	if f.config.From != 0 && m.Log != nil {
 		t.GoesBack, t.Kept = true, m.WithCommits(t.Kept, 0)
 	}
+	if f.config.From != 0 {
+		t.Consent = f.config.Consent
+	}
 	err = f.check(ctx, m, "of a submission to come", t)
 	isUnchanged := m.ID == latest && m.Fingerprint == f.graph.Fingerprint()
 	if isUnchanged && message.KindOf(err, message.State) == message.Unavailable {

@@ -24,6 +24,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 	"github.com/flyball-stream/flyball/cluster/internal/status"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
@@ -214,7 +215,7 @@ func (n *Node) withCluster(r *nodev1.Job, cfg actors.Config) actors.Config {
 	cfg.Name, cfg.Dir = n.Link.Name, n.stateDir(r.Name, j.GetIdentity())
 	cfg.Exchange, cfg.Job, cfg.Since = n.exchange, hostID(r.Name, r.Run), r.Since
 	if back := place.WayBack(j); back != 0 && j.Trial.Build != n.build {
-		cfg.From, cfg.Since = back, j.Trial.Undoable
+		cfg.From, cfg.Since, cfg.Consent = back, j.Trial.Undoable, operator.Consent{} // that was for another return
 	}
 	cfg.Others = place.Without(r.Nodes, []string{cfg.Name})
 	cfg.Gossip, cfg.RereadLabel = n.members.Summary, rereadLabel(r)
