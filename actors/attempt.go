@@ -197,7 +197,7 @@ func (a *attempt) leaderConfig(next uint64, captureAll bool) lead.Config {
 		Store: &a.checkpoints, AskHosts: a.askAll, Observer: j.stats, Reported: j.stats.Reported,
 		Moving: j.stats.setMoving, Clock: j.host.Clock, Log: cfg.Logger, Fault: cfg.fault,
 		Ran: cfg.Events.CheckpointRun, Scrub: a.checkpoints.scrub, Commits: a.commitConfig(),
-		IsTemporary: j.temp != "" && j.bucket == nil,
+		IsTemporary: j.temp != "" && j.bucket == nil, CheckStore: j.bucket.Verify,
 	}
 	switch {
 	case cfg.Adaptive:

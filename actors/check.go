@@ -36,12 +36,16 @@ type prospect struct {
 	goesBack   bool
 	isOwned    bool // no other process can take checkpoints
 	lacksFiles bool // connectors lose the files that they have in the state directory
+
+	server      operator.Primary // that has the bucket, or zero
+	hasGoneBack bool             // that server may have lost commits after the manifest
 }
 
 // foresee returns the state that a start would find after a download. The store is nil if the state directory does not
 // exist. From is the checkpoint that the user has named, or 0.
 func foresee(store *snapshot.Store, b remote.Preview, from uint64) (p prospect, err error) {
 	p = prospect{manifest: b.Manifest, store: store, state: b.StateID, generation: b.Generation + 1}
+	p.server, p.hasGoneBack = b.Server, b.HasGoneBack
 	if store != nil {
 		p.state, p.kept = cmp.Or(p.state, store.ID()), numbersOf(store)
 		p.generation = max(p.generation, store.Generation()+1)
@@ -69,9 +73,10 @@ func (p *prospect) trial(g *plan.Graph, cfg Config) operator.Trial {
 		dir = filepath.Join(dir, "none") // no state directory has this entry
 	}
 	return operator.Trial{
-		State: p.state, IsOwner: p.isOwned, GoesBack: p.goesBack, Generation: uint64(p.generation), Kept: p.kept,
+		State: p.state, IsOwner: p.isOwned, GoesBack: p.goesBack, Generation: uint64(p.generation), Kept: p.keptOrLost(),
 		Host: cfg.Name, Interval: max(0, cfg.CheckpointInterval), Rereads: cfg.Rereads(g), Job: cfg.job(g),
-		Dir: func(step string) string { return connector.DirOf(dir, step) },
+		Bucket: cmp.Or(cfg.Bucket, &Bucket{}).URL,
+		Dir:    func(step string) string { return connector.DirOf(dir, step) },
 	}
 }
 
@@ -81,7 +86,8 @@ type verdict struct {
 	changes    []restore.Change
 	refusals   []error
 	unanswered []error // of services that are away
-	isPlain    bool    // an unchanged flow resumes from its latest checkpoint
+	warnings   []string
+	isPlain    bool // an unchanged flow resumes from its latest checkpoint
 }
 
 // check checks a start from the state, with a layout.
@@ -104,8 +110,8 @@ func (p *prospect) check(ctx context.Context, l *layout, cfg Config, t operator.
 
 	v.add(r.Check(ctx, g, t))
 	v.add(l.bound.CheckRestored(r, len(l.hosts)))
-	v.restored, v.changes = r, r.Changes
-	v.isPlain = r.ID() != 0 && r.ID() >= newestOf(p.kept) && !p.goesBack &&
+	v.restored, v.changes, v.warnings = r, r.Changes, r.FailoverWarnings(g, p.server)
+	v.isPlain = r.ID() != 0 && r.ID() >= newestOf(t.Kept) && !p.goesBack &&
 		!slices.ContainsFunc(r.Changes, func(c restore.Change) bool { return c.Action != restore.Keep })
 	return v
 }
@@ -177,6 +183,9 @@ func (j *Job) checkUnclaimed(stop context.Context, order *message.Deploy, l *lay
 	if err == nil {
 		p, err = foresee(store, b, j.from())
 	}
+	if err == nil && j.from() == 0 { // a remedy may name the last commit
+		_ = p.addBucketLog(stop, j.cfg.Bucket, j.cfg.Logger) // the fold reports damage
+	}
 	if err != nil && epoch != nil || hasSharedLog(p.manifest) { // other hosts may make up for it, or have later commits
 		return nil
 	} else if err != nil {
@@ -205,7 +214,12 @@ func (j *Job) check(stop context.Context, order *message.Deploy, l *layout, p pr
 		return v, j.unfinishedError()
 	case err != nil:
 		order.Restored = p.manifest
-		return v, err
+		return v, p.explain(j.cfg.Bucket, err)
+	}
+	if !j.isChecked {
+		for _, text := range v.warnings {
+			j.cfg.Logger.Warn(text)
+		}
 	}
 	if !j.isChecked && j.cfg.Events.Checked != nil {
 		j.cfg.Events.Checked()

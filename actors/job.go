@@ -127,6 +127,7 @@ func (j *Job) compile(cfg Config) error {
 func newTier(j *Job) *bucket.Tier {
 	of := bucket.Job{
 		Graph: j.graph, Host: j.host, Dir: j.cfg.Dir, Retain: j.cfg.Retain, Resumes: j.cfg.Resumes,
+		IsTemp: j.temp != "",
 		Expiry: j.cfg.expiry, Log: j.cfg.Logger, Locate: j.locateState, LastWords: j.lastWords,
 		Downloading: j.cfg.Events.Downloading, Waiting: j.stats.setWaiting, Starting: j.stats.setStarting,
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"slices"
 
@@ -72,15 +73,19 @@ func ResumeContext(ctx context.Context, g *plan.Graph, cfg Config) (*Resumption,
 	}
 	v := p.check(ctx, &layout{hosts: []string{""}, plan: compiled, bound: bound}, cfg, t)
 	r.Changes, r.Refusals, r.Unchecked = withRefusals(v.changes, v.refusals), v.refusals, v.unanswered
+	r.Warnings = append(r.Warnings, v.warnings...)
+	if p.hasGoneBack {
+		r.Warnings = append(r.Warnings, cfg.Bucket.DescribeLoss())
+	}
 	if v.restored != nil {
 		v.restored.LowerWatermarks(cfg.LowerWatermarks)
 		r.Manifest, r.Left = v.restored.Manifest, v.restored.Left
 	}
 	if p.manifest == nil {
-		return r, errors.Join(v.refusals...)
+		return r, p.explain(cfg.Bucket, errors.Join(v.refusals...))
 	}
 	r.Checkpoint = p.manifest.ID
-	return r, v.err()
+	return r, p.explain(cfg.Bucket, v.err())
 }
 
 // withRefusals returns changes in which the sources and sinks that refuse the start say so.
@@ -107,8 +112,8 @@ func (r *Resumption) findState(ctx context.Context, g *plan.Graph, cfg Config) (
 	}
 	if r.IsInUse = errors.Is(err, snapshot.ErrLocked); r.IsInUse {
 		p, err := stateInUse(g, cfg)
-		if err == nil {
-			_ = p.addBucketLog(ctx, cfg) // the process that has the directory needs no log
+		if err == nil && cfg.From == 0 {
+			_ = p.addBucketLog(ctx, cfg.Bucket, cfg.Logger) // the process that has the directory needs no log
 		}
 		return p, err
 	}
@@ -125,18 +130,16 @@ func (r *Resumption) findState(ctx context.Context, g *plan.Graph, cfg Config) (
 	}
 	p, err := foresee(store, b, cfg.From)
 	p.isOwned = cfg.Bucket == nil
-	if err == nil {
-		err = p.addBucketLog(ctx, cfg)
+	if err == nil && cfg.From == 0 {
+		err = p.addBucketLog(ctx, cfg.Bucket, cfg.Logger)
 	}
 	return p, err
 }
 
-// addBucketLog advances the state to the last commit in the bucket, unless the user has named a checkpoint.
-func (p *prospect) addBucketLog(ctx context.Context, cfg Config) error {
-	if cfg.From != 0 {
-		return nil
-	}
-	last, err := bucket.LastCommit(ctx, cfg.Bucket, cfg.Logger, p.manifest)
+// addBucketLog advances the state to the last commit in the bucket.
+func (p *prospect) addBucketLog(ctx context.Context, b *Bucket, log *slog.Logger) error {
+	last, hasHole, err := bucket.LastCommit(ctx, b, log, p.manifest)
+	p.hasGoneBack = p.hasGoneBack || hasHole
 	if err == nil && last != p.manifest {
 		p.manifest, p.kept = last, append(p.kept, last.ID)
 	}

@@ -80,10 +80,13 @@ func (j *Job) prepareAttempt(
 	if skipsLog(store, m, from) {
 		order.Kept = m.WithCommits(order.Kept, store.NextCheckpoint()-1)
 	}
-	v, err := j.check(stop, &order, l, prospect{
+	p := prospect{
 		manifest: m, store: store, state: order.State, generation: order.Generation, kept: order.Kept,
 		goesBack: from != 0 && (skipped || from < newestOf(order.Kept)), isOwned: true,
-	})
+		server: j.bucket.Server(), hasGoneBack: j.bucket.HasGoneBack(),
+	}
+	order.Kept = p.keptOrLost()
+	v, err := j.check(stop, &order, l, p)
 	if err != nil {
 		return order, false, err
 	}
@@ -99,19 +102,22 @@ func (j *Job) prepareAttempt(
 		return order, false, err
 	}
 	if err := j.host.Connect(ctx, &order); err != nil {
-		return order, false, err
+		return order, false, p.explain(j.cfg.Bucket, err)
 	}
 	if !v.isPlain && !j.started && !r.Finished() {
 		if err := j.tryReaders(stop, &order); err != nil {
 			return order, false, err
 		}
 	}
-	recovery := restore.SinkRecovery{Deploy: &order, Host: j.host.Name, Fault: j.cfg.fault}
+	recovery := restore.SinkRecovery{Deploy: &order, Host: j.host.Name, CheckStore: j.bucket.Verify, Fault: j.cfg.fault}
 	if j.cfg.Epoch != nil || j.bucket != nil { // another process may run a later attempt already
 		recovery.Generation = order.Generation
 	}
 	if err := j.recoverSinks(stop, r, recovery); err != nil {
 		j.endAtRecovery(err)
+		return order, false, p.explain(j.cfg.Bucket, err)
+	}
+	if err := j.bucket.Resolve(stop); err != nil {
 		return order, false, err
 	}
 	j.reportRestored(r, lowered)

@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/internal/lead"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot/remote"
+	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -40,6 +41,7 @@ func (j *Job) Run(ctx context.Context) (err error) {
 		first = j.taken.Order.Attempt
 	}
 	isSaved, last := true, first
+	defer leaveStore(j)
 	defer func() { foldAtEnd(j, last, err) }()
 	for number := first; ; number++ {
 		o := j.runAttempt(ctx, number, isSaved)
@@ -65,6 +67,9 @@ func (j *Job) Run(ctx context.Context) (err error) {
 		}
 		isRestart, isLasting := number > 1 || j.cfg.hasOpenedBefore(), message.IsLasting(o.Err)
 		if operator.IsDenied(o.Err) && (isRestart || j.stats.completed() > 0) { // a host may join in a rotation
+			o.Kind, o.Retriable, isLasting = message.Unavailable, true, false
+		}
+		if ctx.Err() == nil && leaveStore(j) { // the failure may follow from that loss
 			o.Kind, o.Retriable, isLasting = message.Unavailable, true, false
 		}
 		wait, restart := restarts.next(o.Kind)
@@ -117,7 +122,7 @@ func (j *Job) runAttempt(ctx context.Context, number int, isSaved bool) lead.Out
 		kind := message.KindOf(err, message.State)
 		// If a service does not answer now, it will be back: its address was right when the checkpoint was taken.
 		retriable := kind == message.Unavailable && order.Restored != nil || errors.Is(err, remote.ErrContended) ||
-			errors.Is(err, errUnread) || errors.Is(err, remote.ErrInterrupted)
+			errors.Is(err, errUnread) || errors.Is(err, remote.ErrInterrupted) || errors.Is(err, blob.ErrLost)
 		return lead.Outcome{Err: err, Kind: kind, Retriable: retriable}
 	}
 	if finished && len(order.Hosts) == 1 { // prepareAttempt has recovered all sinks

@@ -71,6 +71,7 @@ type Replicas interface {
 type Host struct {
 	Config
 	Store *snapshot.Store
+	Guard blob.Store // the bucket, for all writes of the attempt that this host leads; nil for none
 	Clock env.Clock
 	graph *plan.Graph
 	steps func() []*peek.Step
@@ -111,6 +112,7 @@ func New(g *plan.Graph, cfg Config) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
+	h.Guard = remote.NewGuard(cfg.Bucket)
 	h.courier = &remote.Courier{Blobs: cfg.Bucket, URL: cfg.BucketURL, Store: h.Store, Read: h.readSegment}
 
 	// The actor library keeps each of these strategies as long as the system. A strategy for each attempt would

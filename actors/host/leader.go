@@ -42,7 +42,7 @@ func (h *Host) connect(ctx context.Context, order *message.Deploy) (*connector.S
 	at := operator.Site{
 		Flow: h.graph.Flow, State: order.State, Generation: uint64(order.Generation), Kept: order.Kept,
 		Host: h.Name, Interval: h.Interval, Rereads: order.Rereads, Job: order.Job, Bucket: h.BucketURL,
-		Spill: connector.NewSpill(h.Dir, h.Bucket, h.BucketURL, order.Generation, h.Log), Consent: order.Consent,
+		Spill: connector.NewSpill(h.Dir, h.Guard, h.BucketURL, order.Generation, h.Log), Consent: order.Consent,
 	}
 	if order.Restored != nil {
 		at.Restored = order.Restored.ID
@@ -58,5 +58,6 @@ func (h *Host) connect(ctx context.Context, order *message.Deploy) (*connector.S
 	return connector.Start(ctx, connector.Config{
 		Graph: h.graph, Site: at, Restored: order.Restored, Buffers: settings.Buffers,
 		Dir: h.Dir, Log: h.Log, Tracer: h.Tracer, Now: h.Clock.Wall,
+		Fail: func(err *message.TaskError) { h.SendLeader(order, message.Failed{Err: err}) },
 	})
 }

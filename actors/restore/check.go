@@ -11,10 +11,26 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
+// findings are what sources and sinks report in their checks, besides errors.
+type findings struct {
+	servers      map[string]operator.Primary // by step
+	awaitsSource bool                        // results must wait until the sources have confirmed their positions
+	isOutdated   bool                        // see [operator.Outdated]
+}
+
+// listen returns the trial of a step with the functions that take its findings.
+func (f *findings) listen(t operator.Trial) operator.Trial {
+	t.IsOutdated = f.isOutdated
+	t.Uses = func(s operator.Primary) { f.servers[t.Step] = s }
+	t.Reloads = func(isOutdated bool) { f.awaitsSource, f.isOutdated = true, f.isOutdated || isOutdated }
+	return t
+}
+
 // Check asks each source and sink that is an [operator.Checker] whether the flow can start, and returns all their
 // errors. It changes nothing outside r, which gets a fill for the sinks that differ from their tables. Of base it needs
 // State, IsOwner, GoesBack and Rereads.
 func (r *Restored) Check(ctx context.Context, g *plan.Graph, base operator.Trial) error {
+	r.findings = findings{servers: map[string]operator.Primary{}}
 	defer r.expectLoads(g, base)
 	if err := r.checkRewinds(ctx); err != nil {
 		return err
@@ -23,6 +39,7 @@ func (r *Restored) Check(ctx context.Context, g *plan.Graph, base operator.Trial
 	if len(differing) == 0 {
 		return err
 	}
+	r.findings.awaitsSource = true // a destination that has gone back may be the database of a source
 	if err := r.plan(differing); err != nil {
 		return err
 	}
@@ -35,11 +52,12 @@ func (r *Restored) askCheckers(
 	ctx context.Context, g *plan.Graph, base operator.Trial,
 ) (differing map[string]string, all error) {
 	differing = map[string]string{}
-	for i, s := range g.Steps {
+	for _, i := range sourcesFirst(g) {
+		s := g.Steps[i]
 		if _, forgets := operator.As[operator.Forgetter](s.End()); forgets && s.Sink == nil && r.Finished() {
 			continue // the source has released its position, and reads no more
 		}
-		t := r.trialOf(g, i, base)
+		t := r.findings.listen(r.trialOf(g, i, base))
 		mayFill := r.fill != nil && s.NeedsRows && s.Sink != nil && !t.IsFilled
 		var err error
 		if c, ok := operator.As[operator.Checker](s.End()); ok {
@@ -55,6 +73,19 @@ func (r *Restored) askCheckers(
 		}
 	}
 	return differing, all
+}
+
+// sourcesFirst returns the indexes of all steps, so that sinks learn the findings of all sources.
+func sourcesFirst(g *plan.Graph) []int {
+	var sources, others []int
+	for i, s := range g.Steps {
+		if s.Source != nil {
+			sources = append(sources, i)
+		} else {
+			others = append(others, i)
+		}
+	}
+	return append(sources, others...)
 }
 
 // checkError returns the error for a source or sink that has failed its check.

@@ -92,16 +92,19 @@ func isLoading(source *plan.Step, splits []snapshot.SplitOffset) bool {
 	})
 }
 
-// expectLoads makes all sources of tables incomplete if the checkpoint is known to be outdated. A fill would otherwise
-// publish its rows over newer ones, and servers would go back to them.
+// expectLoads makes the sources of tables incomplete if the checkpoint may be outdated. A fill would otherwise publish
+// its rows over newer ones, and servers would go back to them.
 func (r *Restored) expectLoads(g *plan.Graph, t operator.Trial) {
-	if r.fill == nil || !t.GoesBack && len(t.Rereads) == 0 {
+	isAsked := t.GoesBack || len(t.Rereads) > 0
+	if r.fill == nil || !isAsked && !r.findings.awaitsSource {
 		return
 	}
+	hasFalseRows := t.GoesBack || r.findings.isOutdated
 	for i := range r.Manifest.Steps {
 		if record, s := &r.Manifest.Steps[i], g.Steps[i]; s.MayBeIncomplete {
-			record.IsIncomplete = record.IsIncomplete || s.Source != nil
-			record.IsPartial = record.IsPartial || t.GoesBack && s.Served != nil && !s.IsEarly
+			_, mayLoseInput := operator.As[operator.Verifier](s.End())
+			record.IsIncomplete = record.IsIncomplete || s.Source != nil && (isAsked || mayLoseInput)
+			record.IsPartial = record.IsPartial || hasFalseRows && s.Served != nil && !s.IsEarly
 		}
 	}
 }

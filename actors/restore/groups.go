@@ -21,8 +21,8 @@ func IsGrouped(sink operator.Sink) bool {
 }
 
 // CommitGroups returns the groups of a flow's sinks with their outputs in a checkpoint.
-func CommitGroups(g *plan.Graph, m *snapshot.Manifest) (groups []CommitGroup) {
-	named := map[string]int{}
+func CommitGroups(g *plan.Graph, m *snapshot.Manifest, store StoreCheck) (groups []CommitGroup) {
+	named, verify := map[string]int{}, verifierOf(g, m, store)
 	for _, s := range g.Steps {
 		sink, ok := operator.As[operator.GroupCommitter](s.Sink)
 		if !ok {
@@ -31,7 +31,7 @@ func CommitGroups(g *plan.Graph, m *snapshot.Manifest) (groups []CommitGroup) {
 		previous, _ := previousOutput(m, s.Name)
 		o := operator.Output{
 			Step: s.Name, Sink: sink, Tokens: m.TokensOf(s.Name), Previous: previous, Fill: FillOf(m, s.Name),
-			MayQueue: m.HasQueued(s.Name),
+			MayQueue: m.HasQueued(s.Name), Verify: verify,
 		}
 		if i := slices.IndexFunc(m.Progress, func(p snapshot.Progress) bool { return p.Step == s.Name }); i >= 0 {
 			o.Progress = m.Progress[i].Data

@@ -23,6 +23,7 @@ type Restored struct {
 	Changes   []Change  // of all steps of the graph, then of those that it no longer has
 	Postponed []Postponed
 
+	findings  findings
 	corrector corrector
 	compared  *comparison
 	dropState bool

@@ -19,6 +19,7 @@ type SinkRecovery struct {
 	Host   string
 	// Generation is the generation of the attempt if another node may lead the next one, otherwise 0.
 	Generation snapshot.Generation
+	CheckStore StoreCheck
 	Fault      func(point string)
 }
 
@@ -131,7 +132,7 @@ func (r *Restored) commit(ctx context.Context, g *plan.Graph, x SinkRecovery) er
 	if x.Host != x.Deploy.Leader {
 		return nil
 	}
-	for _, group := range CommitGroups(g, m) {
+	for _, group := range CommitGroups(g, m, x.CheckStore) {
 		for i, o := range group {
 			if o.Fill.IsFirst {
 				group[i].Superseded = FillOf(r.compared.manifest, o.Step)

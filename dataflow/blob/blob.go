@@ -69,6 +69,21 @@ type Leaser interface {
 	SwapLease(ctx context.Context, old, value string) (swapped bool, err error)
 }
 
+// A Fallible is a [Store] that may lose its latest writes, as a database does in a failover or a restore. With each
+// write it then loses all that have begun after that one had returned.
+//
+// It is for the engine and the built-in connectors, and may change in any release.
+type Fallible interface {
+	// Given returns a view of the store whose Put and Delete take effect only if all of some distinct objects exist,
+	// and otherwise return [ErrLost]. The check and the write are one transaction. Delete also checks if it has no name.
+	Given(names []string) Store
+	// Server describes the server that has the store now.
+	Server(ctx context.Context) (operator.Primary, error)
+}
+
+// ErrLost is the error of a [Fallible] store that lacks an object which a write requires.
+var ErrLost = errors.New("the store has lost its latest writes, in a failover or a restore")
+
 // A Reloader is a [Store] with credentials in its URL, which may be rotated while a flow runs.
 //
 // It is for the engine and the built-in connectors, and may change in any release.

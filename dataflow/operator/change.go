@@ -41,11 +41,20 @@ type Trial struct {
 	IsRepeated bool
 	// Warn, if not nil, takes the warnings that the connector would log in a run. The command plan shows them.
 	Warn func(text string)
+	// Uses, if not nil, takes the server of a connector's database. The engine warns if a failover of that server would
+	// break the flow's guarantee. It is for the built-in connectors, as are the next two fields.
+	Uses func(Primary)
+	// Reloads, if not nil, is called by a source that will read its tables again because it cannot go on from its
+	// position. Their results are then held back. The argument says that the state is [Outdated].
+	Reloads func(isOutdated bool)
+	// IsOutdated tells a sink that a source has reported such state.
+	IsOutdated bool
 
-	// Generation, Kept, Host and Interval are as in [Site], as far as they are known.
+	// Generation, Kept, Host, Bucket and Interval are as in [Site], as far as they are known.
 	Generation uint64
 	Kept       []uint64
 	Host       string
+	Bucket     string
 	Interval   time.Duration
 	// Dir returns the path of the directory that [Site.Dir] would create for a step. It is nil if the flow would run
 	// on another host.
@@ -81,7 +90,7 @@ func (t Trial) Site() Site {
 		Rereads: t.Rereads, Host: t.Host, Interval: t.Interval, Log: slog.New(slog.DiscardHandler),
 		Count: func(string, int64) {}, Gauge: func(string, func() float64) {}, Wait: wait, Idle: wait,
 	}
-	s.Job, s.Consent = t.Job, t.Consent
+	s.Job, s.Consent, s.Bucket = t.Job, t.Consent, t.Bucket
 	if t.Dir != nil {
 		s.Dir = func() (string, error) { return t.Dir(t.Step), nil }
 	}

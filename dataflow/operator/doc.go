@@ -31,7 +31,7 @@
 //
 //   - source: [Buffered], [CachedLister], [Catcher], [Checker], [Committer], [Describer], [Endless], [Forgetter],
 //     [Keeper], [Loader], [Located], [Omitter], [Pacer], [Poller], [Pruner], [Redeliverer], [Rereader], [Reserver],
-//     [ResourceReader], [Restorer], [Resumer], [Rewinder], [SplitDescriber], [Starter], [Unordered]
+//     [ResourceReader], [Restorer], [Resumer], [Rewinder], [SplitDescriber], [Starter], [Unordered], [Verifier]
 //   - reader: [Acknowledger], [Advancer], [Continuer], [Reopener], [Urger], [WatermarkHolder], and a method
 //     Origin() Origin
 //   - sink: [Backlogger], [Buffered], [Checker], [Claimer], [CommitCoster], [Describer], [Expirer], [Forgetter],

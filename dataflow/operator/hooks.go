@@ -66,6 +66,7 @@ var hooks = []hook{
 	{reflect.TypeFor[Rewinder](), RoleSource},
 	{reflect.TypeFor[SplitDescriber](), RoleSource},
 	{reflect.TypeFor[Unordered](), RoleSource},
+	{reflect.TypeFor[Verifier](), RoleSource},
 
 	{reflect.TypeFor[Acknowledger](), RoleReader},
 	{reflect.TypeFor[Advancer](), RoleReader},

@@ -247,6 +247,10 @@ type Output struct {
 	MayQueue bool
 	// IsLast says that the attempt ends with this checkpoint.
 	IsLast bool
+	// Verify returns an error if the checkpoint builds on anything that the job's store or a [Verifier] has lost. A
+	// sink whose database may be theirs calls it before its first commit to each start of a server, and again until
+	// the result is settled. It is nil without an engine, and is for the built-in connectors.
+	Verify func(ctx context.Context, at Primary) (isSettled bool, err error)
 }
 
 // A Progressor is a [GroupCommitter] whose commit may take longer than a run. It keeps its

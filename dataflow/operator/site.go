@@ -70,6 +70,9 @@ type Site struct {
 	// policy. If Refuse returns nil, the writer must continue without the record.
 	// Otherwise the writer must return the error.
 	Refuse func(record any, err error) error
+	// Fail ends the attempt with an error that the connector has found outside any call of the engine. A call before
+	// the tasks run has no effect. Fail is nil without an engine.
+	Fail func(err error)
 	// AtEnd has f called when the attempt ends. Unlike a function that waits for the context, f returns before the
 	// process ends, so it must be fast. AtEnd is nil without an engine.
 	AtEnd func(f func())

@@ -58,6 +58,7 @@ type Job struct {
 	Host    *host.Host // of this process
 	Dir     string     // its state directory
 	Retain  int        // complete checkpoints to keep
+	IsTemp  bool       // the state directory ends with the job
 	Resumes bool       // the flow has run before, so the bucket's address is right
 	// Expiry is the longest time between checkpoints that the sinks allow, 0 for any.
 	Expiry time.Duration
@@ -136,6 +137,9 @@ type Tier struct {
 	head   *snapshot.Manifest // that the attempt has published
 	reader segmentReader
 
+	witness     *remote.Witness // of the writer; nil after Leave, and for a store that loses nothing
+	hasGoneBack bool
+
 	mu      sync.Mutex
 	since   []time.Time   // when each wait for the bucket began, the earliest first
 	waited  time.Duration // by the latest checkpoint
@@ -147,7 +151,11 @@ func New(c *Config, j Job) *Tier {
 	if c == nil {
 		return nil
 	}
-	t := &Tier{cfg: c, remote: remote.New(c.Store, c.URL, j.Log), job: &j, reader: segmentReader{job: &j}}
+	store := c.Store
+	if j.Host != nil {
+		store = j.Host.Guard
+	}
+	t := &Tier{cfg: c, remote: remote.New(store, c.URL, j.Log), job: &j, reader: segmentReader{job: &j}}
 	if j.Resumes {
 		t.remote.Trust()
 	}
@@ -162,7 +170,10 @@ func (t *Tier) Survey(ctx context.Context, g snapshot.Generation, from uint64) (
 		return g, nil
 	}
 	defer t.wait()()
-	var err error
+	_, err := t.Leave(ctx)
+	if err != nil {
+		return 0, err
+	}
 	if t.local, err = t.describeLocal(from); err != nil {
 		return 0, err
 	}
@@ -178,7 +189,11 @@ func (t *Tier) Survey(ctx context.Context, g snapshot.Generation, from uint64) (
 		return 0, operator.Permanent(err)
 	}
 	t.found = s
-	return cmp.Or(g, max(t.local.Generation, s.Generation())+1), nil
+	known := max(t.local.Generation, s.Generation())
+	if g == 0 && t.remote.IsFallible() {
+		return generationAfter(known, t.job.Host.Clock.Wall()), nil
+	}
+	return cmp.Or(g, known+1), nil
 }
 
 // Preview returns what Claim would download after the latest Survey. It changes nothing.
@@ -213,6 +228,7 @@ func (t *Tier) localOf(store *snapshot.Store, from uint64) remote.Local {
 	l := remote.Local{
 		Identity: snapshot.Identity{Flow: t.job.Graph.Flow}, From: from, AllowRepeats: t.cfg.AllowRepeats,
 		Place: "the state directory " + t.job.Dir, Discard: "move that directory away",
+		IsCache: t.job.IsTemp && len(t.job.Graph.CostlySinks()) == 0, // such sinks are in no database
 	}
 	if store != nil {
 		l.Generation = store.Generation()
@@ -235,6 +251,9 @@ func (t *Tier) Claim(ctx context.Context, g snapshot.Generation, to remote.Place
 	t.writer, err = t.remote.Claim(ctx, cfg)
 	if errors.Is(err, remote.ErrContended) && t.job.Confirmed != nil { // it would only fence the rival in turn
 		err = operator.Permanent(err)
+	}
+	if err == nil {
+		err = t.beginWitness(ctx, g)
 	}
 	if err != nil {
 		return false, err

@@ -28,19 +28,23 @@ func (u *Uploader) Append(e snapshot.LogEntry) error {
 // Its segments are durable in the job's own store, and the caller saves its manifest before [Tier.PublishLatest].
 //
 // If commits are lost, FoldLog fails unless the user has asked to go back. It then reports that they are skipped.
+// A hole in the log of a store that may go back is left to the connectors instead; see [Tier.HasGoneBack].
 func (t *Tier) FoldLog(
 	ctx context.Context, g snapshot.Generation, base *snapshot.Manifest,
 ) (m *snapshot.Manifest, skipped bool, err error) {
 	defer t.wait()()
 	store := t.job.Host.Store
 	files, err := t.writer.ReadLog(ctx, base.Info)
+	if errors.Is(err, remote.ErrHole) && t.remote.IsFallible() {
+		err = t.goBack(ctx, g, err)
+	}
 	skipped = errors.As(err, new(snapshot.Damage)) || errors.Is(err, remote.ErrNoLog)
 	switch {
 	case skipped && (t.local.From == 0 || !t.cfg.AllowRepeats):
 		return nil, false, explainLostCommits(base, err)
 	case skipped:
 		t.job.Log.Error("skipping the commits after a checkpoint", "checkpoint", base.ID, "damage", err)
-		err = store.SkipNumbers(g, base.ID)
+		files, err = nil, store.SkipNumbers(g, base.ID)
 	}
 	if err != nil {
 		return nil, false, err
@@ -51,15 +55,21 @@ func (t *Tier) FoldLog(
 
 // LastCommit returns the manifest that [Tier.FoldLog] would make of a checkpoint, or base itself if the bucket has no
 // commit after it. C and base may be nil. It changes nothing, and the segments of the commits cannot be read.
-func LastCommit(ctx context.Context, c *Config, log *slog.Logger, base *snapshot.Manifest) (*snapshot.Manifest, error) {
+// HasGoneBack says that the log ends at a hole.
+func LastCommit(
+	ctx context.Context, c *Config, log *slog.Logger, base *snapshot.Manifest,
+) (m *snapshot.Manifest, hasGoneBack bool, err error) {
 	if c == nil {
-		return base, nil
+		return base, false, nil
 	}
-	m, err := remote.New(c.Store, c.URL, log).LastCommitAfter(ctx, base)
-	if errors.As(err, new(snapshot.Damage)) {
+	b := remote.New(c.Store, c.URL, log)
+	switch m, err = b.LastCommitAfter(ctx, base); {
+	case errors.Is(err, remote.ErrHole) && b.IsFallible():
+		return m, true, nil
+	case errors.As(err, new(snapshot.Damage)):
 		err = explainLostCommits(base, err)
 	}
-	return m, err
+	return m, false, err
 }
 
 func explainLostCommits(base *snapshot.Manifest, cause error) error {

@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/snapshot/remote"
+	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -80,6 +81,9 @@ func (t *Tier) NewUploader(a Attempt) *Uploader {
 	u := &Uploader{tier: t, attempt: a, latest: t.head.Recovered(), latestAt: a.Began}
 	u.writer.Store(t.writer)
 	u.setCovered(time.Time{})
+	if witness := t.witness; witness != nil && t.job.Confirmed == nil {
+		a.Go(func() { u.watch(witness) })
+	}
 	return u
 }
 
@@ -137,7 +141,7 @@ var errExpiring = errors.New("the bucket takes so long that the transactions of 
 	"back to its last checkpoint")
 
 func isOwnershipLost(err error) bool {
-	return errors.Is(err, remote.ErrFenced) || errors.Is(err, remote.ErrVanished)
+	return errors.Is(err, remote.ErrFenced) || errors.Is(err, remote.ErrVanished) || errors.Is(err, blob.ErrLost)
 }
 
 // decide sets isThrough. It waits for the background upload if it must.

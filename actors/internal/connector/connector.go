@@ -42,6 +42,7 @@ type Config struct {
 	Log      *slog.Logger
 	Tracer   func(step string) operator.Tracer // may be nil
 	Now      func() time.Time
+	Fail     func(*message.TaskError) // ends the attempt
 }
 
 // maxLogged is the number of dropped records that an attempt logs. All of them are counted.
@@ -183,6 +184,15 @@ func (s *Set) newSite(step *plan.Step) operator.Site {
 	site.Idle = func(what string) func() { return s.addWait(stats.Wait{Step: step.Name, For: what, Normal: true}) }
 	site.Report = func(t operator.Trouble) func() { return s.Take(step.Name, t) }
 	site.Refuse = func(record any, err error) error { return s.refuse(step, record, err) }
+	site.Fail = func(err error) {
+		kind := message.Source
+		if step.Sink != nil {
+			kind = message.Sink
+		}
+		s.cfg.Fail(&message.TaskError{
+			Flow: site.Flow, Step: step.Name, Kind: message.KindOf(err, kind), Err: step.Conceal(err),
+		})
+	}
 	return site
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -46,6 +47,8 @@ type Config struct {
 	// Verify reports whether the latest durable checkpoint can stand for one in which the tasks have changed nothing. It
 	// may wait for other hosts, and does not overlap a save. If it is nil, all checkpoints are saved.
 	Verify func(latest uint64) bool
+	// CheckStore serves the sinks that verify a commit.
+	CheckStore restore.StoreCheck
 	// Scrub verifies the stores of all hosts before the final checkpoint of a stop. It may be nil.
 	Scrub func() []message.Damaged
 	// AskHosts sends a request of package message to all hosts, and waits until they have carried it out.

@@ -34,7 +34,7 @@ func (l *Leader) commitGroups(m *snapshot.Manifest, uncopied uint64) {
 	g := l.cfg.Plan.Graph
 	l.groups.previous = restore.OutputsUpTo(g, m)
 	l.releaseSpilled()
-	for _, group := range restore.CommitGroups(g, m) {
+	for _, group := range restore.CommitGroups(g, m, l.cfg.CheckStore) {
 		if !group.HasWork() {
 			continue
 		}

@@ -37,16 +37,17 @@ var errStalled = fmt.Errorf("no answer for %v", stallTime)
 
 // A Bucket is the place of a flow's checkpoints in a store, for one run of the flow. Any goroutine may use it.
 type Bucket struct {
-	store blob.Store
+	store blob.Store // for reads
+	guard *Guard     // for writes
 	url   string
 	log   *slog.Logger
 	run   string // a ULID that tells this run's owner objects from others
 
 	mu        sync.Mutex
 	isTrusted bool
-	hasOwned  bool    // a claim has succeeded
-	calls     []*call // the oldest first
-	failures  int     // without the requests of couriers
+	owned     snapshot.Generation // of the latest claim that has succeeded, or 0
+	calls     []*call             // the oldest first
+	failures  int                 // without the requests of couriers
 	status    Status
 }
 
@@ -67,9 +68,10 @@ type Status struct {
 	Size            int64  // bytes of the packs that the head keeps
 }
 
-// New returns a bucket. The URL is for messages, and has no secrets.
+// New returns a bucket. The store may be a [Guard]. The URL is for messages, and has no secrets.
 func New(store blob.Store, url string, log *slog.Logger) *Bucket {
-	return &Bucket{store: store, url: url, log: log, run: ulid.Make().String()}
+	guard := guardOf(store)
+	return &Bucket{store: guard.Store, guard: guard, url: url, log: log, run: ulid.Make().String()}
 }
 
 // Trust says that address and keys are known to be right. Failed requests are then repeated until their context ends.
@@ -116,6 +118,9 @@ func (b *Bucket) repeat(ctx context.Context, what string, r request) error {
 		err := b.try(ctx, r, heard)
 		if final, ok := errors.AsType[finalError](err); ok {
 			return final.error
+		}
+		if errors.Is(err, blob.ErrLost) {
+			return err
 		}
 		if err == nil {
 			if !isFirst {
@@ -195,7 +200,7 @@ func (b *Bucket) putFrom(ctx context.Context, name string, size int64, open func
 		ctx, fail := context.WithCancelCause(ctx)
 		defer fail(nil)
 		body := open(ctx)
-		err := b.store.Put(ctx, name, readerAt(func(p []byte, offset int64) (int, error) {
+		err := b.guard.Put(ctx, name, readerAt(func(p []byte, offset int64) (int, error) {
 			n, err := body.ReadAt(p, offset)
 			if err != nil && err != io.EOF {
 				fail(finalError{err})
@@ -211,7 +216,7 @@ func (b *Bucket) putFrom(ctx context.Context, name string, size int64, open func
 	if err == nil {
 		b.update(func() { b.status.Uploaded += size })
 	}
-	return err
+	return b.explainLoss(ctx, err)
 }
 
 // deleteBatch is the most objects that one request to S3 deletes.
@@ -220,9 +225,9 @@ const deleteBatch = 1000
 // delete removes objects.
 func (b *Bucket) delete(ctx context.Context, names []string) error {
 	for batch := range slices.Chunk(names, deleteBatch) {
-		remove := func(ctx context.Context, _ func()) error { return b.store.Delete(ctx, batch) }
+		remove := func(ctx context.Context, _ func()) error { return b.guard.Delete(ctx, batch) }
 		if err := b.repeat(ctx, "delete "+batch[0], remove); err != nil {
-			return err
+			return b.explainLoss(ctx, err)
 		}
 	}
 	return nil

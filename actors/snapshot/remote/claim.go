@@ -39,6 +39,7 @@ type Config struct {
 // Claim makes a generation the owner of the bucket. Earlier writers commit nothing that the returned one does not see.
 func (b *Bucket) Claim(ctx context.Context, cfg Config) (*Writer, error) {
 	owner := stamp{cfg.Generation, b.run}
+	b.guard.end()
 	if err := b.put(ctx, owner.in(ownersDir), nil); err != nil {
 		return nil, err
 	}
@@ -52,7 +53,9 @@ func (b *Bucket) Claim(ctx context.Context, cfg Config) (*Writer, error) {
 		}
 		return nil, fmt.Errorf("claim %s: generation %d: %w", b.url, rival.generation, ErrContended)
 	}
-	if !slices.Contains(s.owners, owner) {
+	if isMissing := !slices.Contains(s.owners, owner); isMissing && b.IsFallible() {
+		return nil, b.lost()
+	} else if isMissing {
 		return nil, operator.Permanent(fmt.Errorf("claim %s: a list does not show the object that was just written, "+
 			"so two runs could not see each other; use a store with consistent lists", b.url))
 	}
@@ -114,10 +117,13 @@ func (b *Bucket) checkOwner(own stamp, owners []stamp) error {
 	if rival, ok := rivalOf(own, owners); ok {
 		return b.fenced(rival)
 	}
-	if !slices.Contains(owners, own) {
-		return fmt.Errorf("write to %s: %w", b.url, ErrVanished)
+	switch {
+	case slices.Contains(owners, own):
+		return nil
+	case b.IsFallible():
+		return b.lost()
 	}
-	return nil
+	return fmt.Errorf("write to %s: %w", b.url, ErrVanished)
 }
 
 func (b *Bucket) fenced(by stamp) error {
@@ -125,7 +131,8 @@ func (b *Bucket) fenced(by stamp) error {
 }
 
 func (b *Bucket) newWriter(cfg Config, owner stamp, s *Survey) *Writer {
-	b.update(func() { b.isTrusted, b.hasOwned, b.status.Checkpoint = true, true, s.newest.Number })
+	b.update(func() { b.isTrusted, b.owned, b.status.Checkpoint = true, owner.generation, s.newest.Number })
+	b.guard.begin(owner, s)
 	w := &Writer{
 		bucket: b, cfg: cfg, owner: owner, found: s, index: index{}, known: map[string]bool{}, listed: time.Now(),
 		crew: newCrew(b, cfg.Hosts), kept: slices.DeleteFunc(s.kept(), func(k kept) bool { return !s.hasPacks(k) }),

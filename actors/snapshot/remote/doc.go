@@ -30,6 +30,7 @@
 //	savepoints/GENERATION-NUMBER-SEQUENCE   a manifest, and the places of its segments
 //	spill/NAME                              unsent output, which sinks put and delete; see [Spill]
 //	log/GENERATION-NUMBER                   a commit after the head, in a store with cheap writes; see log.go
+//	doubts/GENERATION-TIMELINE              empty; in a store that may lose its latest writes; see witness.go
 //
 // GENERATION is that of the writer. No name is written twice with different bytes, so a request that arrives late does
 // no harm. The last name in checkpoints/ is the head. It is the catalogue of the bucket: objects that it does not keep
@@ -52,6 +53,8 @@
 // A writer deletes only objects that it has named or has listed when it claimed the bucket, and packs of
 // generations up to its own. It does so only after a head that does not keep them has passed the check of owners. A
 // later writer therefore starts from that head or a later one, and builds on no other.
+//
+// A store that may lose its latest writes needs one more condition, which a [Guard] adds to each write.
 //
 // # Several hosts
 //

@@ -20,6 +20,18 @@ type Progress struct {
 // IsOutdated is [Survey.Judge] for the bucket as the claim has found it.
 func (w *Writer) IsOutdated(l Local) (bool, error) { return w.found.Judge(l) }
 
+// HasGoneBack is [Survey.HasGoneBack] for the bucket as the claim has found it.
+func (w *Writer) HasGoneBack(l Local) bool { return w.found.HasGoneBack(l) }
+
+// LastNumber returns the highest number of a checkpoint or commit that the claim has found.
+func (w *Writer) LastNumber() uint64 {
+	last := w.found.newest.Number
+	for _, e := range w.found.entries {
+		last = max(last, e.id)
+	}
+	return last
+}
+
 // Download gives the store what it lacks: if it is empty or outdated, the head and the savepoints of the bucket, and in
 // any case the checkpoint that the user has named. It removes checkpoints only after all downloads have succeeded. It
 // reports whether the store now lacks the newest checkpoint, because that is damaged.
@@ -59,6 +71,9 @@ type download struct {
 // The head comes last, so a store whose download was interrupted is still outdated.
 func (d download) replaceState(ctx context.Context) (skipped bool, err error) {
 	s := d.found
+	if s.head == nil && s.damage == nil { // the store has gone back to the time before the flow
+		return false, d.dropOthers()
+	}
 	if s.head == nil {
 		return false, operator.Permanent(s.explainDamage(s.damage))
 	}

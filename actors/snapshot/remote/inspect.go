@@ -173,7 +173,7 @@ func (b *Bucket) DeleteSavepoint(ctx context.Context, s *Survey, number uint64, 
 
 // Erase deletes the objects of the flow. The head goes last, so that a call that has failed can be repeated.
 func (b *Bucket) Erase(ctx context.Context) error {
-	for _, dir := range []string{packsDir, spillDir, logDir, savepointsDir, ownersDir, checkpointsDir} {
+	for _, dir := range []string{packsDir, spillDir, logDir, doubtsDir, savepointsDir, ownersDir, checkpointsDir} {
 		objects, err := b.list(ctx, dir)
 		if err != nil {
 			return err

@@ -19,6 +19,8 @@ type Local struct {
 	Place, Discard string
 	// IsFixed says that no checkpoint of the bucket can take the place of Latest.
 	IsFixed bool
+	// IsCache says that the bucket counts if it has lost checkpoints that the local state has.
+	IsCache bool
 
 	From         uint64 // the checkpoint that the user has named, 0 for the latest
 	AllowRepeats bool
@@ -30,7 +32,7 @@ func (s *Survey) Judge(l Local) (outdated bool, err error) {
 	if err := s.checkIdentity(l); err != nil {
 		return false, operator.Permanent(err)
 	}
-	outdated = s.outdates(l)
+	outdated = s.outdates(l) || s.overrules(l)
 	switch {
 	case s.newest == version{} && l.Latest == nil && len(s.packs)+len(s.records) > 0:
 		err = fmt.Errorf("%s has objects of a flow, but none in %s; restore them, or run with the flow's state "+
@@ -88,6 +90,28 @@ func (s *Survey) outdates(l Local) bool {
 		return head.Number != local.ID || head.Generation > l.Generation
 	}
 	return !isSame(s.head.info(), local)
+}
+
+// overrules reports whether a store that has gone back takes the place of later local state.
+//
+// If sources and sinks are in the same database, the store is the only state that fits them. The later state has rows
+// that the database has lost. A state directory prevails only if it is complete without the store's log.
+func (s *Survey) overrules(l Local) bool {
+	if len(s.openDoubts()) == 0 || l.Latest == nil || l.Latest.Bucket != s.url || l.IsFixed || s.damage != nil {
+		return false
+	}
+	if s.head == nil {
+		return l.IsCache
+	}
+	return !s.head.Behind && !isSame(s.head.info(), l.Latest.Info) && (l.IsCache || l.Latest.HasLogInBucket())
+}
+
+// HasGoneBack reports whether commits may have followed the state that a job resumes from, and are lost. It is pure.
+func (s *Survey) HasGoneBack(l Local) bool {
+	isComplete := l.Latest != nil && !l.IsCache && !l.Latest.HasLogInBucket() && !s.outdates(l)
+	return !l.IsFixed && slices.ContainsFunc(s.openDoubts(), func(d doubt) bool {
+		return !isComplete || d.generation != l.Latest.Generation
+	})
 }
 
 // maySkipHead reports whether the user has asked to go on without the newest checkpoint.

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -32,6 +33,10 @@ import (
 
 // ErrNoLog reports that a bucket has never had the log of a checkpoint, or has lost it.
 var ErrNoLog = errors.New("the bucket does not have them")
+
+// ErrHole is the damage of a log that lacks an entry. In a [blob.Fallible] store the log ends there: a writer that had
+// no [Guard] may have appended behind the entries that a failover had taken.
+var ErrHole = errors.New("follows this object, which is missing")
 
 // IsCheap reports whether a store declares that it takes hundreds of small writes in a second.
 func IsCheap(s blob.Store) bool {
@@ -89,7 +94,7 @@ func (w *Writer) Append(ctx context.Context, e snapshot.LogEntry) error {
 }
 
 // ReadLog returns the log after the checkpoint from which the writer resumes. The caller has not published it yet. The
-// error is a [snapshot.Damage] or [ErrNoLog] if commits are lost.
+// error is a [snapshot.Damage] or [ErrNoLog] if commits are lost. With [ErrHole] it returns the commits before that.
 func (w *Writer) ReadLog(ctx context.Context, base snapshot.Info) ([]*commitlog.File, error) {
 	if w.found.newest.Generation != base.Generation {
 		return nil, ErrNoLog
@@ -112,13 +117,15 @@ func (b *Bucket) LastCommit(ctx context.Context, s *Survey) (*snapshot.Manifest,
 	return b.LastCommitAfter(ctx, s.head.Manifest)
 }
 
-// LastCommitAfter is [Bucket.LastCommit] for any checkpoint from which a start would resume, or for nil.
+// LastCommitAfter is [Bucket.LastCommit] for any checkpoint from which a start would resume, or for nil. With
+// [ErrHole] it returns the last commit before the hole.
 func (b *Bucket) LastCommitAfter(ctx context.Context, m *snapshot.Manifest) (*snapshot.Manifest, error) {
 	files, err := b.peekLog(ctx, m, math.MaxUint64)
-	if err != nil || files == nil {
+	if files == nil {
 		return m, err
 	}
-	return m.AtLastCommit(files)
+	last, unfolded := m.AtLastCommit(files)
+	return last, cmp.Or(unfolded, err)
 }
 
 // peekLog reads the log after a checkpoint up to a number, without a claim. It returns nil if a running flow has cut
@@ -138,7 +145,7 @@ func (b *Bucket) peekLog(ctx context.Context, m *snapshot.Manifest, upto uint64)
 	if now, again := b.Survey(ctx); again == nil && (now.newest.Number > m.ID || now.newest.Generation > m.Generation) {
 		return nil, nil
 	}
-	return nil, blame(err, m.ID)
+	return files, blame(err, m.ID)
 }
 
 // findCommit returns the log of the head up to a commit, or nil if no commit after the head has the number.
@@ -147,7 +154,7 @@ func (b *Bucket) findCommit(ctx context.Context, s *Survey, number uint64) ([]*c
 		return nil, nil
 	}
 	files, err := b.peekLog(ctx, s.head.Manifest, number)
-	if len(files) == 0 {
+	if err != nil || len(files) == 0 {
 		return nil, err
 	}
 	if last := files[len(files)-1]; last.Last() != number || len(last.Records) == 1 { // the first one is a marker
@@ -189,8 +196,8 @@ func (b *Bucket) chain(base snapshot.Info, entries []*entry) (files []*commitlog
 	last := base.ID
 	for _, e := range entries {
 		if e.Previous != last || files == nil && e.Base != last {
-			return nil, b.damage(entryName{base.Generation, e.Previous}.String(),
-				fmt.Errorf("commit %d follows this object, which is missing", e.ID))
+			return files, b.damage(entryName{base.Generation, e.Previous}.String(),
+				fmt.Errorf("commit %d %w", e.ID, ErrHole))
 		}
 		if e.Base == last {
 			files = append(files, &commitlog.File{Base: commitlog.Base{

@@ -15,6 +15,7 @@ const (
 	checkpointsDir = "checkpoints/"
 	savepointsDir  = "savepoints/"
 	logDir         = "log/"
+	doubtsDir      = "doubts/"
 )
 
 // A stamp is the name of an owner or a pack.
@@ -85,5 +86,6 @@ func isOwnName(dir, name string) bool {
 	_, isStamp := parseStamp(dir, name)
 	_, isVersion := parseVersion(name)
 	_, isEntry := parseEntryName(name)
-	return isStamp || isVersion || isEntry || dir == spillDir
+	_, isDoubt := parseDoubt(name)
+	return isStamp || isVersion || isEntry || isDoubt || dir == spillDir
 }

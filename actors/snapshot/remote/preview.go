@@ -13,6 +13,9 @@ type Preview struct {
 	StateID    string              // of the bucket; "" if it is empty
 	Generation snapshot.Generation // the highest in the bucket
 	Newest     uint64              // the number of its head
+	Server     operator.Primary    // as in [Survey]
+	// HasGoneBack is the result of [Survey.HasGoneBack].
+	HasGoneBack bool
 
 	// Replaces says that the bucket outdates the directory, which then has the checkpoints Kept.
 	Replaces bool
@@ -26,8 +29,13 @@ type Preview struct {
 // directory does not exist. Preview changes nothing.
 func (b *Bucket) Preview(ctx context.Context, s *Survey, l Local, store *snapshot.Store) (p Preview, err error) {
 	p = Preview{StateID: s.Identity().ID, Generation: s.Generation(), Newest: s.newest.Number}
+	p.Server, p.HasGoneBack = s.Server, s.HasGoneBack(l)
 	if p.Replaces, err = s.Judge(l); err != nil {
 		return p, err
+	}
+	if p.Replaces && s.head == nil && s.damage == nil { // the store has gone back to the time before the flow
+		p.Downloads = true
+		return p, nil
 	}
 	if p.Replaces && s.head == nil {
 		return p, operator.Permanent(s.explainDamage(s.damage))

@@ -10,11 +10,16 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/blob"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // A Survey is the content of a bucket.
 type Survey struct {
+	// Server has the store, if that is a [blob.Fallible].
+	Server operator.Primary
+
 	url     string
+	doubts  []doubt
 	owners  []stamp
 	records []version // oldest first
 	packs   packList
@@ -37,10 +42,14 @@ func (b *Bucket) Survey(ctx context.Context) (s *Survey, err error) {
 		return nil, err
 	}
 
-	var hasOwned bool
-	b.update(func() { hasOwned = b.hasOwned })
-	if last := len(s.owners) - 1; hasOwned && last >= 0 && s.owners[last].id != b.run {
-		return nil, b.fenced(s.owners[last])
+	var owned snapshot.Generation
+	b.update(func() { owned = b.owned })
+	if n := len(s.owners); owned > 0 && n > 0 {
+		last := s.owners[n-1]
+		isPredecessor := b.IsFallible() && last.generation < owned // the store has lost this run's claim
+		if last.id != b.run && !isPredecessor {
+			return nil, b.fenced(last)
+		}
 	}
 	return s, nil
 }
@@ -62,6 +71,9 @@ func (b *Bucket) survey(ctx context.Context) (s *Survey, err error) {
 		}
 	}
 	slices.SortFunc(s.records, version.compare)
+	if err := b.surveyDoubts(ctx, s); err != nil {
+		return nil, err
+	}
 	if s.packs, err = b.listPacks(ctx); err != nil {
 		return nil, err
 	}

@@ -70,6 +70,7 @@ func (w *Writer) putShares(ctx context.Context, m *snapshot.Manifest, shares map
 			return err
 		}
 
+		w.bucket.guard.replace(nil, u.pack.Name) // a courier has no guard
 		mu.Lock()
 		defer mu.Unlock()
 		offset := uint32(0)

@@ -288,7 +288,7 @@ func (w *Writer) Collect(ctx context.Context) error {
 	slices.Sort(names)
 	for len(names) > 0 {
 		n := min(deleteBatch, len(names))
-		remove := func(ctx context.Context, _ func()) error { return w.bucket.store.Delete(ctx, names[:n]) }
+		remove := func(ctx context.Context, _ func()) error { return w.bucket.guard.Delete(ctx, names[:n]) }
 		if err := w.bucket.try(ctx, remove, func() {}); err != nil {
 			w.mu.Lock()
 			defer w.mu.Unlock()

@@ -12,8 +12,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"io/fs"
 	"iter"
 	"net/url"
@@ -40,6 +38,7 @@ type Store struct {
 var _ interface {
 	blob.Store
 	blob.Auditor
+	blob.Fallible
 	blob.Leaser
 	blob.Reloader
 	blob.Shared
@@ -63,6 +62,15 @@ func (s *Store) Audit(ctx context.Context) (warning string, err error) {
 		return err
 	})
 	return warning, s.explain(err)
+}
+
+// Server implements [blob.Fallible].
+func (s *Store) Server(ctx context.Context) (server operator.Primary, err error) {
+	err = s.pool.use(ctx, func(conn *pgx.Conn) (err error) {
+		server, err = client.DescribePrimary(ctx, conn)
+		return err
+	})
+	return server, s.explain(err)
 }
 
 // ForJob implements [blob.Shared].
@@ -116,42 +124,6 @@ func (s *Store) explain(err error) error {
 	return s.server.Classify(err)
 }
 
-// durably makes the commit of a transaction durable, whatever the default of the database is.
-const durably = "SELECT set_config('synchronous_commit', 'on', true) " +
-	"WHERE current_setting('synchronous_commit') = 'off'"
-
-// Put implements [blob.Store]. An object of one part takes one round trip, or two behind a pooler. The lock on the
-// first part orders two calls with one name.
-func (s *Store) Put(ctx context.Context, name string, body io.ReaderAt, size int64) error {
-	if err := blob.CheckName(name); err != nil {
-		return err
-	}
-	key, buffer := []byte(name), make([]byte, min(size, partBytes))
-	return s.write(ctx, func(conn *pgx.Conn) error {
-		b, err := client.Begin(ctx, conn)
-		if err != nil {
-			return err
-		}
-		b.Queue(durably)
-		r := io.NewSectionReader(body, 0, size)
-		for part, left := 0, size; ; part, b = part+1, new(pgx.Batch) {
-			data := buffer[:min(left, partBytes)]
-			if _, err := io.ReadFull(r, data); err != nil {
-				return fmt.Errorf("read the body of %s: %w", name, err)
-			}
-			b.Queue(`INSERT INTO flyball_blobs (prefix, name, part, data) VALUES ($1, $2, $3, $4)
-				ON CONFLICT (prefix, name, part) DO UPDATE SET data = excluded.data`, s.prefix, key, part, data)
-			if left -= int64(len(data)); left == 0 {
-				b.Queue("DELETE FROM flyball_blobs WHERE prefix = $1 AND name = $2 AND part > $3", s.prefix, key, part)
-				b.Queue("COMMIT")
-			}
-			if err := conn.SendBatch(ctx, b).Close(); err != nil || left == 0 {
-				return err
-			}
-		}
-	})
-}
-
 // List implements [blob.Store].
 func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[blob.Object, error] {
 	return func(yield func(blob.Object, error) bool) {
@@ -177,23 +149,6 @@ func (s *Store) List(ctx context.Context, prefix string) iter.Seq2[blob.Object, 
 			}
 		}
 	}
-}
-
-// Delete implements [blob.Store].
-func (s *Store) Delete(ctx context.Context, names []string) error {
-	var keys [][]byte
-	for _, name := range names {
-		if err := blob.CheckName(name); err != nil {
-			return err
-		}
-		keys = append(keys, []byte(name))
-	}
-	return s.ifCreated(ctx, func(conn *pgx.Conn) error {
-		return client.Transact(ctx, conn, func(b *pgx.Batch) {
-			b.Queue(durably)
-			b.Queue("DELETE FROM flyball_blobs WHERE prefix = $1 AND name = ANY($2)", s.prefix, keys)
-		})
-	})
 }
 
 // ReadLease implements [blob.Leaser].
