@@ -37,6 +37,9 @@ func (s *sink) Check(ctx context.Context, t operator.Trial) error {
 		if err := checkRivals(ctx, conn, s.claim(t.Site(), plan.Table), t); err != nil {
 			return err
 		}
+		if err := s.verifier.noteCheck(ctx, conn, t); err != nil {
+			return err
+		}
 		c := &check{Trial: t, sink: s, plan: plan}
 		return c.run(ctx, conn)
 	})
@@ -123,6 +126,9 @@ func (c *check) appended(ctx context.Context, conn *pgx.Conn) error {
 func (c *check) kept(ctx context.Context, conn *pgx.Conn) error {
 	if err := c.status.Difference(c.turn()); err != nil {
 		return err
+	}
+	if c.IsOutdated && len(c.Tokens) > 0 && c.status.Committed < c.Restored {
+		return operator.Differs("the last commit to table " + c.plan.Table.SQL + " has changes that their source has lost")
 	}
 	plan, _, err := c.tokens(ctx, conn)
 	switch {

@@ -29,10 +29,15 @@ type commit struct {
 	batches    []outbox.Batch
 	refused    map[string]bool // records that the policy has got
 	treatment  treatment
+
+	verifier   *verifier // of the first sink
+	verified   int64     // the start of the server on which the checkpoint may be written
+	isOutdated bool      // it has the effects of lost transactions
 }
 
 func (s *sink) Send(ctx context.Context, checkpoint uint64, batches []outbox.Batch) error {
 	c := &commit{site: s.site, checkpoint: checkpoint, batches: batches, refused: map[string]bool{}, treatment: replace}
+	c.verifier, c.verified = &s.verifier, s.verifier.settled
 	return s.commits.do(ctx, func(conn *pgx.Conn) error { return c.run(ctx, conn) })
 }
 
@@ -49,12 +54,18 @@ func (c *commit) run(ctx context.Context, conn *pgx.Conn) error {
 
 // transact writes parts in one transaction, with more care after each refusal.
 func (c *commit) transact(ctx context.Context, conn *pgx.Conn) error {
-	for care, isFirst := apply.Bulk, true; ; isFirst = false {
+	for care, isFirst := apply.Bulk, true; ; {
 		parts, err := c.plan(ctx, conn)
 		if err != nil {
 			return err
 		}
 		failure := c.try(ctx, conn, parts, care)
+		if failure == errUnverified {
+			if err := cmp.Or(apply.Rollback(ctx, conn), c.verify(ctx, conn)); err != nil {
+				return err
+			}
+			continue
+		}
 		isUnreplaced := errors.Is(failure, errUnreplaced)
 		if operator.IsPermanent(failure) || catalog.SQLState(failure) == "" && !isUnreplaced {
 			return failure
@@ -74,6 +85,7 @@ func (c *commit) transact(ctx context.Context, conn *pgx.Conn) error {
 		default:
 			return failure
 		}
+		isFirst = false
 	}
 }
 
@@ -236,6 +248,7 @@ func (c *commit) try(ctx context.Context, conn *pgx.Conn, parts []commitPart, ca
 	}
 	for i := range parts {
 		parts[i].reportSweep()
+		parts[i].noteCommitted(c.checkpoint)
 	}
 	return nil
 }
@@ -247,8 +260,10 @@ func (c *commit) begin(ctx context.Context, conn *pgx.Conn, parts []commitPart) 
 	if err != nil {
 		return nil, err
 	}
-	locks.Queue("SELECT set_config('lock_timeout', '2s', true), set_config('application_name', $1, true)",
-		c.name(c.site.Generation))
+	var started int64
+	locks.Queue("SELECT set_config('lock_timeout', '2s', true), set_config('application_name', $1, true), "+
+		client.StartedSQL, c.name(c.site.Generation)).
+		QueryRow(func(row pgx.Row) error { return row.Scan(nil, nil, &started) })
 	for i := range parts {
 		parts[i].entry.QueueLock(locks, &parts[i].status)
 		if plan := parts[i].Plan; plan != nil && client.IsPooled(conn) {
@@ -257,6 +272,9 @@ func (c *commit) begin(ctx context.Context, conn *pgx.Conn, parts []commitPart) 
 	}
 	if err := conn.SendBatch(ctx, locks).Close(); err != nil {
 		return nil, err
+	}
+	if c.needsVerifying(started, parts) {
+		return nil, errUnverified
 	}
 
 	var advances pgx.Batch
@@ -284,6 +302,8 @@ func (c *commit) enter(_ context.Context, _ *pgx.Conn, p *commitPart) (isDue boo
 	case isBehind && !p.isSuperseded():
 		return false, ledger.Lacks(p.sink.encoder.Layout.Table, p.previous)
 	case isBehind || committed >= c.checkpoint || p.Plan == nil:
+		return false, nil
+	case c.isOutdated && p.isSuperseded(): // the fill has the right rows
 		return false, nil
 	}
 	p.advances = true

@@ -15,7 +15,7 @@ import (
 // Counted tables
 //
 // Invariant: a holder gets no row twice unless AllowRepeats names it, and misses none that the table has unless
-// AcceptGap has a new label or a warning says so.
+// the user has accepted the gap or a warning says so.
 //
 // To close a gap, the flow must know which rows it has had. The highest key cannot tell, because transactions commit in
 // another order than they draw numbers. Nor can xmin, which updates and rewrites replace. A recount would
@@ -49,10 +49,11 @@ func (v *survey) judgeCounted(b *binding, t *position.Table, now position.Shape)
 
 	gap := v.gapOf(t, d)
 	x.hasGap = gap != ""
-	isAsked := v.wishes(b.followed) != t.Wishes
+	consents := v.allowsGaps && x.hasGap
+	isAsked := v.wishes(b.followed) != t.Wishes || consents
 	hasKeys := c.Keys.Epoch != 0 && !c.Keys.IsPartial
 	lacksKeys := b.storesKeys() && c.Keys.Epoch == 0
-	accepts := b.gapLabel != "" && b.gapLabel != c.Accepted
+	accepts := b.gapLabel != "" && b.gapLabel != c.Accepted || consents
 	if t.IsEmpty() && (x.hasGap || lacksKeys || x.change != "") {
 		return x.by(recount, "it is new to the flow"), nil
 	}
@@ -72,8 +73,10 @@ func (v *survey) judgeCounted(b *binding, t *position.Table, now position.Shape)
 		return x, b.stale(": " + gap)
 	case !hasKeys && accepts && (x.hasGap || t.Done):
 		return x.by(skip, cmp.Or(gap, "a user has accepted a gap")), nil
+	case v.lost != nil && !v.lost.needsSlot:
+		return x, b.uncountable(": "+gap, v.gapRemedy()+", or "+acceptGapRemedy)
 	case x.hasGap:
-		return x, b.uncountable(": " + gap)
+		return x, b.uncountable(": "+gap, acceptGapRemedy)
 	case isAsked && !b.skipsSnapshot && !b.storesKeys() && !t.IsEmpty():
 		return x, b.refuseRepeats()
 	case lacksKeys && (!t.Done || t.End != 0):
@@ -181,9 +184,9 @@ func (v *survey) renewalOf(step string) uint64 {
 }
 
 // uncountable returns the error for lost changes of a counted table whose keys the flow lacks.
-func (b *binding) uncountable(why string) error {
+func (b *binding) uncountable(why, advice string) error {
 	text := fmt.Sprintf("table %s%s; step %q cannot tell which rows it has missed. To go on without them, %s",
-		b.table.SQL, why, b.step, acceptGapRemedy)
+		b.table.SQL, why, b.step, advice)
 	if !b.skipsSnapshot {
 		text += ". " + b.recountRemedy()
 	}

@@ -18,6 +18,7 @@ import (
 type loss struct {
 	error
 	needsSlot  bool // the slot cannot send the changes that it has
+	isFuture   bool // the flow has read changes that the server lacks; see future.go
 	isDoubtful bool // the server may be the wrong one, which only a user can tell
 }
 
@@ -44,14 +45,23 @@ func (v *survey) checkHistory() error {
 			return err
 		}
 		if err := at.Follow(id.Timeline, string(history.Content)); err != nil {
-			return lossf("%w, so changes that the flow has are lost in a failover or a restore", err)
+			return futuref("%w, so changes that the flow has are lost in a failover or a restore", err)
 		}
 	case id.Timeline < at.Timeline:
-		return &loss{isDoubtful: true, error: fmt.Errorf("it is on timeline %d, and the flow has read timeline %d; if "+
-			"it is a former primary, name the present one in the URL", id.Timeline, at.Timeline)}
+		slot, err := catalog.DescribeSlot(c.ctx, c.conn, v.slot)
+		if err != nil {
+			return err
+		}
+		lost := futuref("it is on timeline %d, and the flow has read timeline %d; if it is a former primary, name "+
+			"the present one in the URL", id.Timeline, at.Timeline)
+		lost.isDoubtful = slot != nil // a backup has none
+		return lost
 	case position.LSN(id.XLogPos) < max(at.LSN, at.Seen):
-		return lossf("its WAL ends at %v, and the flow has read up to %v, so it was restored from a backup",
+		return futuref("its WAL ends at %v, and the flow has read up to %v, so it was restored from a backup",
 			id.XLogPos, max(at.LSN, at.Seen))
+	case at.Started != 0 && at.Started != c.server.Started && 0 < c.server.Recovered && c.server.Recovered < at.Seen:
+		return futuref("it has recovered its WAL up to %v, and the flow has read up to %v, so it was restored from a "+
+			"backup", c.server.Recovered, at.Seen)
 	}
 	return nil
 }
@@ -138,8 +148,8 @@ func (v *survey) resume(q *wal.Queue, describe func(message []byte) error) error
 		q.Drop()
 	}
 	if err == nil && (!hasLast || hasOther) {
-		return lossf("its WAL before %v has other transactions than the flow has read, so it was restored from a backup",
-			v.at.LSN)
+		return futuref("its WAL before %v has other transactions than the flow has read, so it was restored from a "+
+			"backup", v.at.LSN)
 	}
 	return err
 }

@@ -32,11 +32,13 @@ type monitor struct {
 	hasCheckpoint atomic.Bool          // a position of this reader is durable
 	reached       atomic.Int64         // by the server's clock, in nanoseconds, when it had no more changes than the reader
 	durable       atomic.Uint64        // the serial of the latest durable position
+	passed        atomic.Uint64        // the place that the stream has reached
 
 	mu                sync.Mutex
-	stream            *wal.Conn // nil unless changes are being read
-	timeline          int32     // of stream
-	firstSerial       uint64    // positions with a lower one are of a slot that was lost
+	stream            *wal.Conn    // nil unless changes are being read
+	timeline          int32        // of stream
+	firstSerial       uint64       // positions with a lower one are of a slot that was lost
+	deferred          *deferredAck // nil if acknowledgements are sent at once
 	wasLoading        bool
 	awaitsTransaction bool
 	awaited           remote.Cause // what the step is shown to wait for
@@ -134,6 +136,7 @@ func (m *monitor) look(ctx context.Context, conn *pgx.Conn) error {
 	var end string
 	var retained int64
 	var isStandby bool // the server may take the stream for a synchronous standby
+	release := m.takeDeferred()
 	if err := conn.QueryRow(ctx, lookAtSlot, m.slot).Scan(&now.time, &end, &retained, &isStandby); err != nil {
 		return err
 	}
@@ -143,6 +146,7 @@ func (m *monitor) look(ctx context.Context, conn *pgx.Conn) error {
 	}
 	m.mark.Store(&now)
 	m.retained.Store(retained)
+	release(now.end)
 
 	m.mu.Lock()
 	awaits := m.awaitsTransaction
@@ -206,10 +210,32 @@ func (m *monitor) clearAwaited() {
 	m.showAwaited(remote.Cause{})
 }
 
-func (m *monitor) setStream(stream *wal.Conn, timeline int32, firstSerial uint64) {
+func (m *monitor) setStream(stream *wal.Conn, timeline int32, firstSerial uint64, defers bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.stream, m.timeline, m.firstSerial = stream, timeline, firstSerial
+	m.stream, m.timeline, m.firstSerial, m.deferred = stream, timeline, firstSerial, nil
+	if defers {
+		m.deferred = new(deferredAck)
+		m.passed.Store(0)
+	}
+}
+
+// takeDeferred returns a function that sends the acknowledgement that is due, given a later end of the WAL.
+func (m *monitor) takeDeferred() (release func(end position.LSN)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	d := m.deferred
+	if d == nil {
+		return func(position.LSN) {}
+	}
+	taken := d.latest
+	return func(end position.LSN) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if due := d.advance(taken, end, position.LSN(m.passed.Load())); due != 0 && d == m.deferred {
+			_ = m.stream.Confirm(due) // the reader learns of an error, too
+		}
+	}
 }
 
 // abortStream lets a server shut down that waits until a blocked flow has taken its changes.
@@ -233,9 +259,15 @@ func (m *monitor) confirm(at position.Head) {
 	m.isConsistent.Store(!at.Loading)
 	m.hasCheckpoint.Store(true)
 	isAwaited := m.durable.Swap(at.Serial) != at.Serial
-	if m.stream != nil && m.timeline == at.Timeline && at.Serial >= m.firstSerial {
-		if m.stream.Confirm(at.LSN) == nil && isAwaited { // the reader learns of an error, too
-			_ = m.stream.Ping()
-		}
+	if m.stream == nil || m.timeline != at.Timeline || at.Serial < m.firstSerial {
+		return
+	}
+	if m.deferred != nil {
+		m.deferred.latest = at.LSN
+	} else {
+		_ = m.stream.Confirm(at.LSN) // the reader learns of an error, too
+	}
+	if isAwaited {
+		_ = m.stream.Ping()
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/rival"
@@ -18,8 +19,14 @@ import (
 func (r *reader) prepare() error {
 	timeline := r.at.Timeline
 	all, p, err := r.inspect()
+	if r.lost != nil {
+		err = r.leaveToCheck(err)
+	}
 	if err != nil {
 		return err
+	}
+	if r.lost == nil {
+		r.at.Started = r.session.server.Started
 	}
 	if r.at.Timeline != timeline {
 		r.site.Log.Info("following the server to another timeline", "timeline", r.at.Timeline)
@@ -46,6 +53,18 @@ func (r *reader) prepare() error {
 		err = errors.Join(r.warnOfIdleSlots(), r.checkClock())
 	}
 	return err
+}
+
+// leaveToCheck returns the error with which a reader ends after a loss, given that of its survey, or nil if it goes on.
+// The check of the next start knows the latest commit, which a remedy names, and which may be from before the loss.
+func (r *reader) leaveToCheck(refusal error) error {
+	switch {
+	case r.lost.isFuture && r.hasBegun:
+		return operator.Unavailable(operator.Outdated(r.lost.Error()))
+	case operator.IsPermanent(refusal) && (!r.lost.needsSlot || r.hasBucket): // only a stream shows the others
+		return errors.New(refusal.Error())
+	}
+	return refusal
 }
 
 // dropUnusedSlots drops the slots of starts that had other parameters, and ended before the first checkpoint.
@@ -79,10 +98,6 @@ func (r *reader) warnOfSettings() {
 	if r.session.server.KeepsAnyWAL {
 		r.site.Log.Warn("the slot retains WAL without a limit while the flow is stopped or behind; to protect the "+
 			"server's disk, set max_slot_wal_keep_size", "slot", r.slot)
-	}
-	if r.session.server.OutrunsStandby {
-		r.site.Log.Warn("the flow may get changes that no standby has, and cannot go on after a failover then; from " +
-			"version 17 on, set synchronized_standby_slots on the primary and sync_replication_slots on standbys")
 	}
 }
 
@@ -191,7 +206,8 @@ func (r *reader) createSlot(replaces bool) error {
 	// No request follows, so a position in the new slot always has its tables read again.
 	r.at.Head = position.Head{
 		LSN: slot.Confirmed, Last: position.Commit{At: slot.Confirmed}, Serial: r.at.Serial + 1,
-		System: c.identity.SystemID, Timeline: c.identity.Timeline, Time: cmp.Or(r.at.Time, now.UnixNano()),
+		System: c.identity.SystemID, Timeline: c.identity.Timeline, Started: c.server.Started,
+		Time: cmp.Or(r.at.Time, now.UnixNano()),
 	}
 	for _, f := range r.tables {
 		if t := r.at.Tables[f.step]; t != nil && f.isCounted() { // adopt decides how it goes on

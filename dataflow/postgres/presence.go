@@ -33,8 +33,9 @@ type presence struct {
 type occupant struct {
 	claim    rival.Claim
 	site     operator.Site
-	admitted chan error // gets the answer for a new state
-	entered  *pgx.Conn  // the connection that has its locks
+	check    func(context.Context, *pgx.Conn) error // is called at each look, unless it is nil
+	admitted chan error                             // gets the answer for a new state
+	entered  *pgx.Conn                              // the connection that has its locks
 }
 
 type presenceKey struct {
@@ -54,7 +55,10 @@ const (
 
 // occupy enters the claim of a step until its attempt ends. A state without a checkpoint gets an error if it has a
 // rival. Other states do not wait for the server.
-func occupy(attempt context.Context, db Database, steps flowSteps, site operator.Site, c rival.Claim) error {
+func occupy(
+	attempt context.Context, db Database, steps flowSteps, site operator.Site, c rival.Claim,
+	check func(context.Context, *pgx.Conn) error,
+) error {
 	if site.Job.Name == "" || site.AtEnd == nil {
 		return nil
 	}
@@ -73,7 +77,7 @@ func occupy(attempt context.Context, db Database, steps flowSteps, site operator
 		}()
 	}
 
-	o := &occupant{claim: c, site: site, admitted: make(chan error, 1)}
+	o := &occupant{claim: c, site: site, check: check, admitted: make(chan error, 1)}
 	select {
 	case p.requests <- o:
 	case <-p.done:
@@ -163,7 +167,7 @@ func (p *presence) connect(ctx context.Context) (*pgx.Conn, error) {
 	return dialer.Dial(ctx)
 }
 
-// takeCensus also takes the locks of a step, unless the connection has them.
+// takeCensus also takes the locks of a step, unless the connection has them, and makes its check.
 func (p *presence) takeCensus(ctx context.Context, o *occupant) (census *rival.Census, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -177,6 +181,9 @@ func (p *presence) takeCensus(ctx context.Context, o *occupant) (census *rival.C
 	default:
 		o.entered = p.conn
 		census, err = o.claim.Enter(ctx, p.conn)
+	}
+	if err == nil && o.check != nil {
+		err = o.check(ctx, p.conn)
 	}
 	if err != nil {
 		client.HangUp(p.conn)

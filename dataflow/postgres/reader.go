@@ -54,8 +54,11 @@ var _ interface {
 
 func newReader(s *source, slot string, at *position.Position) *reader {
 	r := &reader{
-		survey: survey{source: s, slot: slot, at: at, rereads: s.site.Rereads, renewal: s.site.Renewal, waits: s.isAuto},
-		site:   s.site, outage: remote.NewOutageFor(s.site.WaitFor), requests: &requests{},
+		survey: survey{
+			source: s, slot: slot, at: at, rereads: s.site.Rereads, renewal: s.site.Renewal, waits: s.isAuto,
+			restored: s.site.Restored, allowsGaps: s.site.Consent.Gaps, hasBucket: s.site.Bucket != "",
+		},
+		site: s.site, outage: remote.NewOutageFor(s.site.WaitFor), requests: &requests{},
 		monitor: startMonitor(s, slot, at.Loading || at.System == ""),
 	}
 	r.login.Succeed() // in the check of the start, which another host may have made
@@ -81,6 +84,8 @@ func (r *reader) Read(ctx context.Context, in *operator.Intake[Event]) error {
 			continue
 		case err == nil:
 			r.pauses.Reset()
+			r.monitor.passed.Store(uint64(r.at.LSN))
+			r.allowsGaps = r.allowsGaps && r.at.LSN < r.firstEnd // the consent is not for later losses
 			if r.catchUp() || in.Len() > 0 || r.hasMoved(before) || r.at.Edits != edits {
 				return nil
 			}
@@ -117,7 +122,7 @@ func (r *reader) during(ctx context.Context, f func() error) error {
 }
 
 func (r *reader) disconnect() {
-	r.monitor.setStream(nil, 0, 0)
+	r.monitor.setStream(nil, 0, 0, false)
 	r.monitor.nameTransactions(false)
 	for _, b := range r.bindings {
 		b.load.endIdle()

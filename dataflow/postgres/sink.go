@@ -42,6 +42,7 @@ type sink struct {
 
 	merges    sync.Map // the kinds that noteMerge has logged
 	hasLedger atomic.Bool
+	verifier  verifier
 	opening   opening // Claim sets it, and commits use it
 }
 
@@ -77,6 +78,8 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 	s.commits = newSessions(ctx, db, dialer, outage, 1)
 	s.aside = newSessions(ctx, db, dialer, outage, 1)
 	s.hasLedger.Store(false)
+	s.verifier.settled = 0
+	s.verifier.committed.Store(0)
 	defer s.aside.release(0)
 	var claim rival.Claim
 	err := s.aside.inspect(ctx, func(conn *pgx.Conn) error {
@@ -93,7 +96,7 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 	if err != nil {
 		return err
 	}
-	return occupy(ctx, db, s.steps, site, claim)
+	return occupy(ctx, db, s.steps, site, claim, s.checkLedger)
 }
 
 // match matches the rows with the table, and checks that the user can write to it and its ledger. It changes nothing.

@@ -55,6 +55,7 @@ var _ interface {
 	operator.Resumer
 	operator.SplitDescriber
 	operator.Starter
+	operator.Verifier
 } = (*source)(nil)
 
 func newSource(db Database, steps flowSteps) *source {
@@ -87,7 +88,7 @@ func (s *source) Start(ctx context.Context, site operator.Site) error {
 			return err
 		}
 	}
-	return occupy(ctx, s.db, s.steps, site, claim)
+	return occupy(ctx, s.db, s.steps, site, claim, nil)
 }
 
 // Check makes the checks of a reader.
@@ -98,7 +99,8 @@ func (s *source) Check(ctx context.Context, t operator.Trial) (err error) {
 	claim := s.claim(t.Site())
 	v := &survey{
 		source: s, slot: claim.Slot(), session: newSession(ctx), rereads: t.Rereads, renewal: t.Renewal,
-		mayBeBehind: !t.IsOwner && !t.GoesBack,
+		mayBeBehind: !t.IsOwner && !t.GoesBack, restored: t.Restored, allowsGaps: t.Consent.Gaps,
+		hasBucket: t.Bucket != "",
 	}
 	defer v.session.close()
 	var offset []byte
@@ -114,6 +116,12 @@ func (s *source) Check(ctx context.Context, t operator.Trial) (err error) {
 	if err = v.session.open(s.db.primary(nil)); err == nil {
 		err = checkRivals(ctx, v.session.conn, claim, t)
 	}
+	if err == nil && t.Uses != nil {
+		var primary operator.Primary
+		primary, err = client.DescribePrimary(ctx, v.session.conn)
+		primary.IsSynchronous = v.session.server.AwaitsStandby
+		t.Uses(primary)
+	}
 	if err == nil {
 		all, _, err = v.inspect()
 	}
@@ -125,6 +133,9 @@ func (s *source) Check(ctx context.Context, t operator.Trial) (err error) {
 	}
 	if err == nil && v.at.System != "" && v.lost == nil {
 		err = v.tryStream()
+	}
+	if err == nil && v.lost != nil && t.Reloads != nil {
+		t.Reloads(v.lost.isFuture)
 	}
 	if err == nil {
 		return nil

@@ -30,7 +30,8 @@ func (r *reader) startStream() error {
 	r.stream.partitions = watchPartitions(r.bindings)
 	err := r.resume(&r.stream.queue, r.describe)
 	if err == nil {
-		r.monitor.setStream(r.session.stream, r.at.Timeline, r.firstSerial)
+		r.monitor.setStream(r.session.stream, r.at.Timeline, r.firstSerial,
+			r.session.server.AwaitsStandby && r.hasStoreInDatabase())
 	}
 	return err
 }
@@ -137,7 +138,7 @@ func (r *reader) begin(message []byte) error {
 	s.isOpen, s.commit, s.xid, s.time, s.steps = true, position.LSN(m.FinalLSN), m.Xid, m.CommitTime.UTC(), 0
 	s.described = 0 // resume skips changes
 	if r.at.Open != 0 && r.at.Open != s.commit {
-		return lossf("the flow has a part of the transaction at %v, and the next one is at %v", r.at.Open, s.commit)
+		return futuref("the flow has a part of the transaction at %v, and the next one is at %v", r.at.Open, s.commit)
 	}
 	r.monitor.reached.Store(s.time.UnixNano())
 	r.at.Time = max(r.at.Time, s.time.UnixNano())

@@ -27,13 +27,16 @@ type survey struct {
 	renewal     func(step string) uint64 // the same; it may be nil
 	mayBeBehind bool                     // another process may have gone on from the position
 	waits       bool                     // for tables that are gone
+	restored    uint64                   // the checkpoint that has the position
+	allowsGaps  bool                     // the user has accepted a loss at this start
+	hasBucket   bool                     // replicas may take turns, and then -reread is refused
 }
 
 // inspect returns the tables and their publication, or the reasons why the flow cannot go on. If that needs a new
 // position, it sets lost.
 func (v *survey) inspect() (all []*binding, p *catalog.Publication, err error) {
-	if v.at.System != "" && v.lost == nil {
-		if err = v.checkHistory(); err == nil {
+	if v.at.System != "" {
+		if err = v.checkHistory(); err == nil && v.lost == nil {
 			_, err = v.checkSlot()
 		}
 	}
@@ -73,15 +76,28 @@ func (v *survey) inspect() (all []*binding, p *catalog.Publication, err error) {
 // accept records a loss of the position. It returns other errors, and a loss if the tables may not be read again.
 func (v *survey) accept(err error) error {
 	if lost := asLoss(err); lost != nil {
+		lost.isFuture = lost.isFuture || v.lost != nil && v.lost.isFuture
+		lost.needsSlot = lost.needsSlot || v.lost != nil && v.lost.needsSlot
 		v.lost = lost
 	} else if err != nil || v.lost == nil {
 		return err
+	}
+	if v.allowsGaps {
+		return nil
+	}
+	if v.lost.isFuture {
+		if err := v.refuseFuture(); err != nil {
+			return err
+		}
 	}
 	isKept := func(f *followed) bool { return !v.mayReread(f) && (v.lost.isDoubtful || !v.cannotReread(f)) }
 	if v.isAuto && !v.lost.isDoubtful || !slices.ContainsFunc(v.tables, isKept) {
 		return nil
 	}
 	remedy := "to read all tables again, start with -reread all" + labelRemedy("each table", v.tables...)
+	if v.hasBucket {
+		remedy = "to read all tables again, " + v.gapRemedy()
+	}
 	if !v.lost.isDoubtful {
 		remedy += autoRemedy()
 	}
@@ -226,7 +242,7 @@ func (v *survey) judge(b *binding, now position.Shape) (x verdict, err error) {
 	x.why = cmp.Or(x.why, t.Counting.Lost)
 	x.hasGap = t.Resume != 0 || t.Counting.Lost != ""
 
-	may := v.isAuto || v.mayReread(b.followed)
+	may := v.isAuto || v.mayReread(b.followed) || v.allowsGaps && v.lost != nil
 	if t.Bad.AreUnknown() {
 		x.why, may = cmp.Or(x.why, "it has had bad rows"), true
 	}

@@ -52,9 +52,10 @@ type Charge struct {
 	Quota int64 `json:"quota"`
 }
 
-// Meter adds up the events of each customer and month, and charges customers who exceed their quota.
+// Meter adds up the events of each customer and month, and charges customers who exceed their quota. AutoReread
+// takes it through a failover to a standby that lacks its slot.
 var Meter = dataflow.Define("meter", dataflow.ExactlyOnce, func(g *dataflow.Graph, p Params) {
-	publish(usageIn(postgres.Follow(g, "db", p.Postgres)), p)
+	publish(usageIn(postgres.Follow(g, "db", p.Postgres, postgres.AutoReread())), p)
 })
 
 // usageIn returns the units and the quota of each period.

@@ -10,6 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
 )
 
 // A Server has the settings of a server, as a session sees them.
@@ -21,10 +23,13 @@ type Server struct {
 	MaxSenders     int
 	SenderTimeout  time.Duration // 0 for none
 	KeepsAnyWAL    bool          // no limit applies to the WAL that slots retain
-	OutrunsStandby bool          // it has standbys, and may send a change before they have it
+	AwaitsStandby  bool          // it sends a change only when its standbys have it
 	MaxSlots       int
 	ProviderRoles  []string // the providerRoles that exist
 	MayReplicate   bool     // the user is a superuser or has the attribute REPLICATION
+	Started        int64    // as in [client.Identity]
+	// Recovered is the end of the WAL that it has replayed before it became a primary, or 0 if it has replayed none.
+	Recovered position.LSN
 }
 
 const describeServer = `
@@ -33,11 +38,11 @@ SELECT current_setting('server_version_num')::int / 10000, quote_ident(current_u
 	current_setting('max_wal_senders')::int,
 	(SELECT setting::int * interval '1 ms' FROM pg_catalog.pg_settings WHERE name = 'wal_sender_timeout'),
 	coalesce(current_setting('max_slot_wal_keep_size', true), '-1') = '-1',
-	coalesce(current_setting('synchronized_standby_slots', true), '') = ''
-		AND EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical'),
+	coalesce(current_setting('synchronized_standby_slots', true), '') <> '',
 	current_setting('max_replication_slots')::int,
 	ARRAY(SELECT rolname::text FROM pg_catalog.pg_roles WHERE rolname = ANY ($1::text[])),
-	EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = session_user AND (rolsuper OR rolreplication))`
+	EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = session_user AND (rolsuper OR rolreplication)),
+	` + client.StartedSQL + `, coalesce(pg_catalog.pg_last_wal_replay_lsn() - '0/0', 0)::int8`
 
 // minVersion is the first version that sends a large key whose row has changed.
 const minVersion = 14

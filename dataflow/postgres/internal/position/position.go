@@ -63,6 +63,7 @@ type Head struct {
 
 	System   string `json:"system"` // identifies the servers that have one origin
 	Timeline int32  `json:"timeline"`
+	Started  int64  `json:"started,omitempty"` // of the server that is known to have all that the flow has seen
 	Time     int64  `json:"time"`              // event time, in nanoseconds; it never falls
 	Loading  bool   `json:"loading,omitempty"` // not all tables show the moment of LSN
 	BadRows  int    `json:"bad,omitempty"`     // of all tables
