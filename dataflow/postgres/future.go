@@ -53,7 +53,10 @@ func (v *survey) refuseFuture() error {
 }
 
 // gapRemedy says how to go on after a loss, once.
-func (v *survey) gapRemedy() string { return operator.Consent{Gaps: true}.Remedy(v.restored) }
+func (v *survey) gapRemedy() string {
+	v.namesCommit = true
+	return operator.Consent{Gaps: true}.Remedy(v.restored)
+}
 
 // Verify implements [operator.Verifier]. It waits for the database only if that is the sink's, which has just answered.
 func (s *source) Verify(

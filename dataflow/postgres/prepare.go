@@ -61,7 +61,7 @@ func (r *reader) leaveToCheck(refusal error) error {
 	switch {
 	case r.lost.isFuture && r.hasBegun:
 		return operator.Unavailable(operator.Outdated(r.lost.Error()))
-	case operator.IsPermanent(refusal) && (!r.lost.needsSlot || r.hasBucket): // only a stream shows the others
+	case refusal != nil && r.namesCommit:
 		return errors.New(refusal.Error())
 	}
 	return refusal

@@ -30,6 +30,7 @@ type survey struct {
 	restored    uint64                   // the checkpoint that has the position
 	allowsGaps  bool                     // the user has accepted a loss at this start
 	hasBucket   bool                     // replicas may take turns, and then -reread is refused
+	namesCommit bool                     // a remedy has named restored
 }
 
 // inspect returns the tables and their publication, or the reasons why the flow cannot go on. If that needs a new

@@ -4,6 +4,7 @@ package blobs_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -53,6 +54,28 @@ func TestConformance(t *testing.T) {
 	t.Run("beside another job", func(t *testing.T) { blobtest.Conformance(t, open(t, db.Writer+"&prefix=o'ther")) })
 	if got := db.Value("SELECT prefix FROM flyball_blobs"); got != "other" {
 		t.Errorf("left are the prefixes %q", got)
+	}
+}
+
+func TestWritesRequireObjects(t *testing.T) {
+	db := pgtest.New(t)
+	s, large := open(t, db.Writer), make([]byte, 3<<20)
+	wantLost := func(err error) {
+		t.Helper()
+		if !errors.Is(err, blob.ErrLost) {
+			t.Errorf("got the error %v, want ErrLost", err)
+		}
+	}
+	wantLost(put(t, s.Given([]string{"a"}), nil)) // there is no table yet
+	if err := errors.Join(put(t, s, large), s.Given([]string{"a"}).Delete(t.Context(), nil)); err != nil {
+		t.Fatal(err)
+	}
+	lacking := s.Given([]string{"a", "b"})
+	wantLost(put(t, lacking, nil))
+	wantLost(lacking.Delete(t.Context(), []string{"a"}))
+	wantLost(lacking.Delete(t.Context(), nil))
+	if got := db.Value("SELECT sum(length(data)) FROM flyball_blobs"); got != "3145728" {
+		t.Errorf("the refused writes have left %s bytes", got)
 	}
 }
 
