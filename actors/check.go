@@ -207,7 +207,7 @@ func (j *Job) check(stop context.Context, order *message.Deploy, l *layout, p pr
 	ctx, cancel := j.startContext(stop)
 	defer cancel()
 	t := p.trial(j.graph, j.cfg)
-	t.IsStart, t.IsRepeated, t.Consent = true, j.isChecked, j.cfg.consentTo(j.from())
+	t.IsStart, t.IsRepeated, t.Consent = true, j.isChecked, consentOf(j)
 	v := p.check(ctx, l, j.cfg, t)
 	switch err := v.err(); {
 	case err != nil && ctx.Err() != nil:

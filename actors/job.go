@@ -50,7 +50,8 @@ type Job struct {
 	current   atomic.Pointer[attempt]
 	patience  env.Patience // see awaitingHosts
 
-	ignoresFrom bool // see isFromSpent
+	ignoresFrom  bool  // see isFromSpent
+	consentUntil int64 // the completed checkpoints at the end of a fill that had consent
 
 	layout   atomic.Pointer[layout]
 	updating sync.Mutex // held while the layout is replaced

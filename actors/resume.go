@@ -76,7 +76,7 @@ func (j *Job) prepareAttempt(
 	if err != nil {
 		return order, false, err
 	}
-	order.Kept, order.Consent = numbersOf(store), j.cfg.consentTo(from)
+	order.Kept, order.Consent = numbersOf(store), consentOf(j)
 	if skipsLog(store, m, from) {
 		order.Kept = m.WithCommits(order.Kept, store.NextCheckpoint()-1)
 	}

@@ -152,6 +152,9 @@ func (j *Job) runTasks(stop context.Context, a *attempt, leadTasks func() lead.O
 	}
 	o := a.finish(stop, leadTasks())
 	j.stats.endAttempt(o)
+	if a.order.Restored.IsFilling() && a.order.Consent != (operator.Consent{}) {
+		j.consentUntil = j.stats.completed()
+	}
 	if o.Err == nil {
 		j.forget(a.order.State)
 	}

@@ -236,7 +236,7 @@ func TestLostEventsAreAccepted(t *testing.T) {
 	j := start(t, withRemedy(t, cfg, p.loseCountedEvent(cfg)), p.count())
 	p.Exec("INSERT INTO events VALUES (1000, 2)")
 	p.awaitEqual(j, "TABLE totals", fmt.Sprintf("VALUES (1, 1), (2, 1), (%d, 1)", lostCustomer))
-	p.awaitEqual(j, "TABLE copies", "SELECT customer FROM events")
+	p.awaitEqual(j, fmt.Sprint("SELECT * FROM copies WHERE customer <> ", lostCustomer), "SELECT customer FROM events")
 }
 
 // A restored backup has the same timeline and no slot, and its WAL has soon passed the flow's position.
