@@ -18,6 +18,9 @@ func (e *TaskError) Remedy() string {
 	if _, ok := errors.AsType[*state.ReadError](e.Err); ok {
 		return spillRemedy
 	}
+	if _, ok := errors.AsType[*operator.ConsentError](e.Err); ok {
+		return "" // it has its own
+	}
 	if operator.IsDenied(e.Err) {
 		return loginRemedy
 	}

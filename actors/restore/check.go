@@ -51,7 +51,7 @@ func (r *Restored) Check(ctx context.Context, g *plan.Graph, base operator.Trial
 func (r *Restored) askCheckers(
 	ctx context.Context, g *plan.Graph, base operator.Trial,
 ) (differing map[string]string, all error) {
-	differing = map[string]string{}
+	differing, errs := map[string]string{}, make([]error, len(g.Steps))
 	for _, i := range sourcesFirst(g) {
 		s := g.Steps[i]
 		if _, forgets := operator.As[operator.Forgetter](s.End()); forgets && s.Sink == nil && r.Finished() {
@@ -68,8 +68,15 @@ func (r *Restored) askCheckers(
 
 		if why, ok := errors.AsType[operator.Differs](err); ok && mayFill {
 			differing[s.Name] = string(why)
-		} else if err != nil {
-			all = errors.Join(all, checkError(g, s, err))
+		} else {
+			errs[i] = err
+		}
+	}
+
+	completeRemedies(errs, base)
+	for i, err := range errs {
+		if err != nil {
+			all = errors.Join(all, checkError(g, g.Steps[i], err))
 		}
 	}
 	return differing, all

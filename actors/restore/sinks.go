@@ -67,6 +67,7 @@ func (r *Restored) eachSink(
 ) error {
 	of := operator.Recovery{
 		Flow: g.Flow, State: x.Deploy.State, Restored: r.ID(), Kept: x.Deploy.Kept, Generation: uint64(x.Generation),
+		Consent: x.Deploy.Consent,
 	}
 	for _, s := range g.Steps {
 		if !x.recovers(s) {

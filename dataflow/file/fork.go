@@ -34,7 +34,7 @@ func (f fork) abandons(checkpoint uint64) bool {
 
 // writeFork lists the open files that a run is about to publish, if it goes back.
 func (s *sink) writeFork(r operator.Recovery, open []token) error {
-	if !goesBack(r) {
+	if r.Rewound() == 0 {
 		return nil
 	}
 	var list []byte
@@ -46,7 +46,7 @@ func (s *sink) writeFork(r operator.Recovery, open []token) error {
 	if len(list) == 0 {
 		return nil
 	}
-	path := filepath.Join(s.workDir(), fmt.Sprintf(forkName, r.Restored, slices.Max(r.Kept), crc32.ChecksumIEEE(list)))
+	path := filepath.Join(s.workDir(), fmt.Sprintf(forkName, r.Restored, r.Rewound(), crc32.ChecksumIEEE(list)))
 	if err := writeDurably(path, list); err != nil {
 		return s.pathError("write", path, err)
 	}

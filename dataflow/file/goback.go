@@ -17,7 +17,8 @@ import (
 
 // A run that goes back may find that a file was open at its checkpoint, and has been finished with later records since.
 // A sink never changes visible files, so it asks the user to copy that successor to the open file's hidden path. The
-// next start verifies the beginning of the copy against the token, and publishes only that.
+// next start verifies the beginning of the copy against the token, and publishes only that. With consent
+// to repeats, the successor stands for the open file.
 
 // checkRolled calls [sink.checkForks] and [sink.checkOpen] before the tokens are committed. Its error must precede that
 // of [sink.checkFiles], whose remedy would take the successors away.
@@ -35,7 +36,8 @@ func (s *sink) checkRolled(ctx context.Context, r operator.Recovery) error {
 	if err := s.checkForks(r.Restored, append(finished, open...)); err != nil {
 		return err
 	}
-	return s.checkOpen(open, r.Restored, s.cfg.local)
+	_, err := s.checkOpen(open, r, s.cfg.local)
+	return err
 }
 
 // listLines formats the files or commands at the end of an error.
@@ -47,36 +49,42 @@ func listLines(lines []string) string {
 	return "\n  " + strings.Join(lines, "\n  ")
 }
 
-// checkOpen returns an error if a file that was open at the restored checkpoint cannot be finished. If
-// some of the files may be on other machines, it ignores a missing file that has no successor.
-func (s *sink) checkOpen(open []token, restored uint64, mayBeElsewhere bool) error {
+// checkOpen returns those of the files that were open at the restored checkpoint which the run must finish, or an error
+// if it cannot. If some of the files may be on other machines, it ignores a missing file that has no successor.
+func (s *sink) checkOpen(open []token, r operator.Recovery, mayBeElsewhere bool) (toFinish []token, _ error) {
 	var commands []string
 	for _, t := range open {
 		hidden := s.pendingPath(t.Open)
 		if !isMissing(hidden) || !isMissing(s.finalPath(t)) {
+			toFinish = append(toFinish, t)
 			continue
 		}
-		successor, err := s.findSuccessor(t, restored)
+		successor, err := s.findSuccessor(t, r.Restored)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if successor == "" && mayBeElsewhere {
 			continue
 		}
 		if successor == "" {
-			return operator.Permanent(fmt.Errorf("the file %q was open at checkpoint %d, and is neither there nor at "+
-				"its hidden path %q; put it back, or restore the path of the sink. If you have moved away the files "+
+			return nil, operator.Permanent(fmt.Errorf("the file %q was open at checkpoint %d, and is neither there nor "+
+				"at its hidden path %q; put it back, or restore the path of the sink. If you have moved away the files "+
 				"of later checkpoints, put those back, because one has its records. %s",
-				s.finalPath(t), restored, hidden, s.lossRemedy(t)))
+				s.finalPath(t), r.Restored, hidden, s.lossRemedy(t)))
 		}
 		commands = append(commands, fmt.Sprintf("cp -- %s %s", shellQuote(successor), shellQuote(hidden)))
 	}
 	if len(commands) == 0 {
-		return nil
+		return toFinish, nil
 	}
-	return operator.Permanent(fmt.Errorf("files that were open at checkpoint %d have been finished with later "+
-		"records; resume from a savepoint or the latest checkpoint, or run these commands and start again, so that "+
-		"the sink can recover their earlier records:%s", restored, listLines(commands)))
+	cause := fmt.Sprintf("files that were open at checkpoint %d have been finished with later records", r.Restored)
+	copies := "run these commands and start again, so that the sink can recover their earlier records:" +
+		listLines(commands)
+	if r.Rewound() == 0 { // see checkRepeat
+		return nil, operator.Permanent(errors.New(cause + "; " + copies))
+	}
+	return toFinish, r.Consent.Require(operator.Consent{Repeats: true}, r.Restored,
+		cause+", which the flow would repeat", copies)
 }
 
 // findSuccessor returns the path of the first file after a checkpoint that has the directory and writer of an open

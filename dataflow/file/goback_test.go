@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -61,6 +62,36 @@ func TestRollGoesBack(t *testing.T) {
 				r.want(18)
 			}, Roll(1<<20, time.Hour), Compress(compression))
 		}
+	}
+}
+
+// TestGoesBackWithRepeats keeps all files, also those that were open at the checkpoint, and writes again beside them.
+func TestGoesBackWithRepeats(t *testing.T) {
+	for _, opts := range [][]WriteOption{nil, {Roll(1<<20, time.Hour)}} {
+		eachRig(t, func(t *testing.T, r *rig) {
+			latest := r.passCheckpoint()
+			first := r.durable.next
+			r.wantRefusal("start with -from 2 -allow-repeats (")
+			r.consent.Repeats = true
+			r.start()
+			r.start()
+			r.want(latest.next)
+
+			r.write(0, latest.next-first)
+			r.complete(operator.Barrier{Savepoint: true})
+			r.kept, r.consent = nil, operator.Consent{}
+			r.start()
+			var want []int
+			for n := range latest.next {
+				want = append(want, n)
+				if n >= first {
+					want = append(want, n)
+				}
+			}
+			if got, _ := r.visible(); !slices.Equal(slices.Sorted(slices.Values(got)), want) {
+				t.Errorf("visible are %v, want %v", got, want)
+			}
+		}, opts...)
 	}
 }
 

@@ -96,7 +96,7 @@ func (s *sink) Check(ctx context.Context, t operator.Trial) error {
 		return err
 	}
 	r := t.Recovery()
-	isLatest := !t.GoesBack && !goesBack(r)
+	isLatest := !t.GoesBack && r.Rewound() == 0
 	if isLatest && !t.IsOwner && of != nil && of.State == t.State {
 		r.Restored = math.MaxUint64 // later files are those of the process that still runs
 	} else if err := s.checkRolled(ctx, r); err != nil {
@@ -106,9 +106,6 @@ func (s *sink) Check(ctx context.Context, t operator.Trial) error {
 		s.pathError("write to", s.workDir(), paths.CheckWritable(s.workDir())), s.format.Check(ctx, t))
 }
 
-// goesBack reports whether a run resumes from an older checkpoint than its latest.
-func goesBack(r operator.Recovery) bool { return len(r.Kept) > 0 && r.Kept[len(r.Kept)-1] > r.Restored }
-
 // checkFiles returns an error if a file of the given owner must not be mixed with those of the run. It lists the output
 // only if the work directory cannot rule that out.
 func (s *sink) checkFiles(of *owner, r operator.Recovery) error {
@@ -116,7 +113,8 @@ func (s *sink) checkFiles(of *owner, r operator.Recovery) error {
 	if err != nil {
 		return err
 	}
-	if w.isComplete(of) && of.State == r.State && r.Restored > 0 && !goesBack(r) && slices.Max(w.marks) <= r.Restored {
+	if w.isComplete(of) && of.State == r.State && r.Restored > 0 && r.Rewound() == 0 &&
+		slices.Max(w.marks) <= r.Restored {
 		return nil
 	}
 	return s.checkListed(of, r, w)
@@ -130,7 +128,7 @@ func (s *sink) checkListed(of *owner, r operator.Recovery, w work) (refusal erro
 			return
 		}
 		if err := s.checkFile(n, of, r); err != nil {
-			first, refusal = n.path, s.pathError("open", n.path, err)
+			first, refusal = n.path, err
 		}
 	}
 	for _, n := range w.pending {
@@ -139,7 +137,10 @@ func (s *sink) checkListed(of *owner, r operator.Recovery, w work) (refusal erro
 	if err := s.eachFile(s.dir, s.partition != nil, check); err != nil {
 		return err
 	}
-	return refusal
+	if _, ok := errors.AsType[*operator.ConsentError](refusal); ok {
+		return refusal
+	}
+	return s.pathError("open", first, refusal)
 }
 
 func (s *sink) checkFile(n fileName, of *owner, r operator.Recovery) error {
@@ -157,18 +158,24 @@ func (s *sink) checkFile(n fileName, of *owner, r operator.Recovery) error {
 		return errors.New("a directory has the name of a file that the flow " +
 			"will write; move it away, or write to another path")
 	}
-	return s.repeatError(n, r)
+	return s.checkRepeat(n, r)
 }
 
-// repeatError explains why a run must not write next to a visible file.
-func (s *sink) repeatError(n fileName, r operator.Recovery) error {
+// checkRepeat returns an error unless a run may write next to a visible file of a later checkpoint. That takes a
+// consent, and a state that knows of later checkpoints: only then do new files get higher numbers.
+func (s *sink) checkRepeat(n fileName, r operator.Recovery) error {
 	if r.Restored == 0 {
 		return fmt.Errorf("the file is from a run with another state directory, whose output this "+
 			"run would repeat; remove that output: %s; or write to another path", s.removeCommand())
 	}
+	move := fmt.Sprintf("move away all files of checkpoints after %d. This command lists them: %s",
+		r.Restored, s.listCommand(r.Restored))
+	if r.Rewound() > 0 {
+		return r.Consent.Require(operator.Consent{Repeats: true}, r.Restored, fmt.Sprintf("the file %q is from after "+
+			"checkpoint %d, from which the flow resumes, so its records would be repeated", n.path, r.Restored), move)
+	}
 	return fmt.Errorf("the file is from checkpoint %d and the flow resumes from checkpoint %d, so its "+
-		"records would be repeated; move away all files of checkpoints after %d. This command lists them: %s",
-		n.number, r.Restored, r.Restored, s.listCommand(r.Restored))
+		"records would be repeated; %s", n.number, r.Restored, move)
 }
 
 // removeCommand returns a shell command that removes the sink's files.

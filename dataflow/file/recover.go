@@ -17,8 +17,8 @@ func (s *sink) Recover(ctx context.Context, r operator.Recovery) error {
 	if s.stdout != nil {
 		return nil
 	}
-	open := s.unfinished.take()
-	if err := s.checkOpen(open, r.Restored, false); err != nil {
+	open, err := s.checkOpen(s.unfinished.take(), r, false)
+	if err != nil {
 		return err
 	}
 	of, err := s.takeOver(r)
@@ -90,14 +90,14 @@ func (s *sink) removeLegacy(r operator.Recovery, w work, isComplete bool) error 
 }
 
 // resetMarks replaces the marks with one for the restored checkpoint; Claim has found no later file. Higher marks
-// stay if a later attempt may have set them.
+// stay if a later attempt may have set them, or if such files may stay.
 func (s *sink) resetMarks(r operator.Recovery, w work) error {
 	s.mark.reset()
 	if err := s.raiseMark(r.Restored); err != nil {
 		return err
 	}
 	for _, mark := range w.marks {
-		if mark < r.Restored || mark > r.Restored && r.Generation == 0 {
+		if mark < r.Restored || mark > r.Restored && r.Generation == 0 && !r.Consent.Repeats {
 			if err := s.removeFile(s.markPath(mark)); err != nil {
 				return err
 			}

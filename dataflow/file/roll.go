@@ -30,7 +30,8 @@ import (
 // If you go back with -from, or resume from a bucket that is behind, a file may have records from before and after the
 // checkpoint. The start is then refused and prints cp commands. Run them before you move later files away, and the sink
 // publishes the earlier records as a file of their own. Savepoints and stops have no such files. If you then return to
-// a later checkpoint of the original run, the error lists which of these files must go.
+// a later checkpoint of the original run, the error lists which of these files must go. With -from and
+// -allow-repeats all files stay, and the later records come again in new ones.
 func Roll(size int64, age time.Duration) WriteOption {
 	return sinkOption(func(cfg *sinkConfig) { cfg.rolling = &rolling{size, age} })
 }

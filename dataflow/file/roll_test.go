@@ -59,6 +59,7 @@ type rig struct {
 	tokens                 [][]byte            // of the first of these
 	durable                rigCheckpoint
 	kept                   []uint64 // only set to go back
+	consent                operator.Consent
 }
 
 type rigCheckpoint struct {
@@ -100,7 +101,7 @@ func (r *rig) tryStart() error {
 	s, ctx := r.sink, r.t.Context()
 	trial := operator.Trial{
 		Flow: "flow", State: "state", Step: "out", IsOwner: true, Generation: r.generation, Restored: r.durable.id,
-		Tokens: r.durable.tokens, Kept: r.kept,
+		Tokens: r.durable.tokens, Kept: r.kept, Consent: r.consent,
 	}
 	for _, step := range []func() error{
 		func() error { return r.eachToken(s.CheckToken) },

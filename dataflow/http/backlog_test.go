@@ -430,8 +430,10 @@ func TestBacklogGoesBack(t *testing.T) {
 		}
 
 		cfg.From, r.takes = savepoint-1, 0
-		wantError(t, runFor(t, time.Second, cfg, small.to(r)), "AllowRepeats")
-		must(t, runFor(t, time.Second, cfg, small.to(r, http.AllowRepeats())))
+		wantError(t, runFor(t, time.Second, cfg, small.to(r)), "-allow-repeats")
+		consenting := cfg
+		consenting.Consent.Repeats = true
+		must(t, runFor(t, time.Second, consenting, small.to(r)))
 		r.want(t, small.n)
 
 		cfg.From, r = savepoint, new(receiver)

@@ -103,12 +103,11 @@ func (p committed) Check(ctx context.Context, t operator.Trial) error {
 }
 
 func (p committed) claim(site operator.Site) error {
-	if latest := site.Rewound(); latest > 0 && !p.allowsRepeats {
-		return operator.Permanent(fmt.Errorf("the receiver has the records up to checkpoint %d, and would get those "+
-			"after checkpoint %d again under new idempotency keys; resume from the latest checkpoint, or "+
-			remedy.Say("use the option http.AllowRepeats"), latest, site.Restored))
+	if site.Rewound() == 0 || p.allowsRepeats {
+		return nil
 	}
-	return nil
+	return site.Consent.Require(operator.Consent{Repeats: true}, site.Restored, fmt.Sprintf("the receiver may have "+
+		"the records after checkpoint %d, and would get them again under new idempotency keys", site.Restored), "")
 }
 
 func (p committed) Send(ctx context.Context, _ uint64, batches []outbox.Batch) error {

@@ -327,14 +327,20 @@ func TestRejections(t *testing.T) {
 func TestSourceRefuses(t *testing.T) {
 	l := http.Listener{Address: port.Reserve(t)}
 	s, err := startSource(t, l, operator.Site{Restored: 3, Kept: []uint64{3, 5}})
-	wantError(t, err, "set AllowGaps")
+	wantError(t, err, "start with -from 3 -allow-gaps")
 	back := operator.Trial{Restored: 3, Kept: []uint64{3, 5}}
 	c, _ := operator.As[operator.Checker](s)
-	wantError(t, c.Check(t.Context(), back), "set AllowGaps")
+	wantError(t, c.Check(t.Context(), back), "start with -from 3 -allow-gaps")
+	back.Consent.Gaps = true
+	must(t, c.Check(t.Context(), back))
 	c, _ = operator.As[operator.Checker](dataflowtest.SinkOf(t, func(s dataflow.Stream[string]) {
 		http.PostJSON(s, "out", http.Endpoint{URL: "http://" + l.Address}, strings.Clone)
 	}))
-	wantError(t, c.Check(t.Context(), back), "http.AllowRepeats")
+	wantError(t, c.Check(t.Context(), back), "start with -from 3 -allow-repeats -allow-gaps")
+	back.Consent.Repeats = true
+	must(t, c.Check(t.Context(), back))
+	wantError(t, c.Check(t.Context(), operator.Trial{Kept: back.Kept}), "start over with new state")
+	must(t, c.Check(t.Context(), operator.Trial{}))
 	must(t, c.Check(t.Context(), operator.Trial{Restored: 5, Kept: back.Kept}))
 
 	defer openReader(t, l).Close()

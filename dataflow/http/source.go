@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
@@ -88,12 +87,11 @@ func (s *source) Start(ctx context.Context, site operator.Site) error {
 
 func (s *source) start(ctx context.Context, site operator.Site, listens bool) error {
 	s.site = site
-	if latest := site.Rewound(); latest > 0 {
-		gap := fmt.Sprintf("the webhooks between checkpoints %d and %d were answered, and will not come again",
-			site.Restored, latest)
-		if !s.AllowGaps {
-			return operator.Permanent(fmt.Errorf("%s; resume from the latest checkpoint, or "+
-				remedy.Say("set AllowGaps"), gap))
+	if site.Rewound() > 0 {
+		gap := fmt.Sprintf("webhooks that were answered after checkpoint %d will not come again", site.Restored)
+		err := site.Consent.Require(operator.Consent{Gaps: true}, site.Restored, gap, "")
+		if err != nil && !s.AllowGaps {
+			return err
 		}
 		site.Log.Warn(gap)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // Check returns an error if the source cannot list its topics, or if they lack the positions of the checkpoint.
@@ -30,7 +31,7 @@ func (r *reading) Check(ctx context.Context, t operator.Trial) error {
 		_, err = r.findGrown(topics, known)
 	}
 	if err == nil {
-		err = r.checkPositions(ctx, admin, topics, t.Positions)
+		err = r.checkPositions(ctx, admin, topics, t)
 	}
 	if operator.IsPermanent(err) || operator.IsUnavailable(err) { // the attempt waits for others to pass
 		return err
@@ -40,11 +41,11 @@ func (r *reading) Check(ctx context.Context, t operator.Trial) error {
 
 // checkPositions returns the error that the reader of an unfinished partition would get at once.
 func (r *reading) checkPositions(
-	ctx context.Context, admin *kadm.Client, topics kadm.TopicDetails, positions []operator.Committed,
+	ctx context.Context, admin *kadm.Client, topics kadm.TopicDetails, t operator.Trial,
 ) error {
 	type ranges struct{ starts, ends offsets }
 	listed := map[string]ranges{}
-	for _, c := range positions {
+	for _, c := range t.Positions {
 		p, at, err := r.positionOf(c.Split, c.Offset)
 		switch {
 		case err != nil:
@@ -65,8 +66,10 @@ func (r *reading) checkPositions(
 				return clusterError("list the positions of topic "+p.Topic, r.cluster, err)
 			}
 		}
-		if first := has.starts[p.key()]; at.offset < first && !r.skipExpired {
-			return operator.Permanent(&expiredError{p, at.offset, first})
+		if first := has.starts[p.key()]; at.offset < first && !r.skipExpired && !t.Consent.Gaps {
+			expired := expiredError{p, at.offset, first}
+			return t.Consent.Require(operator.Consent{Gaps: true}, t.Restored, expired.cause(),
+				"always skip such records, with the "+remedy.Say(remedy.SkipExpired))
 		}
 		if end, ok := has.ends[p.key()]; ok && at.offset > end {
 			return errBeyondEnd(p, at.offset, end)

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // Claim returns an error if the flow goes back to an earlier checkpoint, and the topic may have the
@@ -21,29 +20,25 @@ func (s *sink[T]) Claim(ctx context.Context, r operator.Recovery) error {
 }
 
 func (w *writing) claim(ctx context.Context, r operator.Recovery, notes *ledger, at site) error {
-	latest := latestOf(r.Kept)
-	if w.atLeastOnce || latest <= r.Restored || notes.isUntouched(w.topic) {
+	if w.atLeastOnce || r.Rewound() == 0 || notes.isUntouched(w.topic) {
 		return nil
 	}
-	if r.Restored != 0 && w.cluster.RepeatFrom == r.Restored {
+	if r.Consent.Repeats || r.Restored != 0 && w.cluster.RepeatFrom == r.Restored {
 		at.log().Warn("writes the records after an earlier checkpoint again; consumers see them twice",
 			"checkpoint", r.Restored)
 		return nil
 	}
 
-	where, advice := "the topics of the step", "resume from the latest checkpoint"
+	where, other := "the topics of the step", ""
 	if w.topic != "" {
 		if empty, err := isEmpty(ctx, w.cluster, w.topic); empty || err != nil {
 			return err
 		}
-		where, advice = fmt.Sprintf("topic %q", w.topic), advice+", or write to a new topic"
+		where, other = fmt.Sprintf("topic %q", w.topic), "write to a new topic"
 	}
-	if r.Restored != 0 {
-		advice += fmt.Sprintf(remedy.Say(", or accept duplicates with -kafka-repeat-from %s (Cluster.RepeatFrom)"),
-			fmt.Sprint(r.Restored))
-	}
-	return operator.Permanent(fmt.Errorf("%s may have the records of checkpoints after %d, up to %d, which the flow "+
-		"would write again; %s", where, r.Restored, latest, advice))
+	return r.Consent.Require(operator.Consent{Repeats: true}, r.Restored,
+		fmt.Sprintf("%s may have the records after checkpoint %d, which the flow would write again", where, r.Restored),
+		other)
 }
 
 // isEmpty reports whether a topic has no records but those of aborted and open transactions, such as

@@ -25,7 +25,7 @@ func (s *sink[T]) Commit(ctx context.Context, b []byte) error {
 	}
 
 	at, notes := s.currentSite(), s.currentLedger()
-	if k.Checkpoint <= at.Restored && at.Restored < latestOf(at.Kept) {
+	if k.Checkpoint <= at.Restored && at.Rewound() > 0 {
 		// A checkpoint begins only after the commits of the one before. The producer may have begun
 		// another transaction since, which the token must not commit.
 		return nil

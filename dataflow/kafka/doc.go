@@ -54,7 +54,7 @@
 // too large, dataflow.OnRefused decides whether the flow fails or drops it.
 //
 // A flow can go back to an earlier checkpoint if it writes to a new topic. To write to the same
-// topic again, set the field RepeatFrom of the [Cluster].
+// topic again, start with -allow-repeats, or set the field RepeatFrom of the [Cluster].
 // That is not needed if the sink has written nothing since the checkpoint, and has run in one process
 // under the same name.
 //

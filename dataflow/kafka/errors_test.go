@@ -224,18 +224,22 @@ func TestExpired(t *testing.T) {
 	}
 
 	trial := operator.Trial{Positions: []operator.Committed{{Split: splits[0], Offset: position{20, -1}.encode()}}}
-	wantPermanent(t, s.Check(t.Context(), trial), "starts at 50")
+	trial.Restored = 7
+	wantPermanent(t, s.Check(t.Context(), trial), "starts at 50", "start with -from 7 -allow-gaps")
 
-	s.skipExpired = true
-	must(t, s.Check(t.Context(), trial))
-	if r, err = s.Open(t.Context(), splits[0], position{20, -1}.encode()); err != nil {
-		t.Fatal(err)
-	}
-	if got := read(t, r.(*reader[string]), 50); got[0] != "50" || got[49] != "99" {
-		t.Errorf("with SkipExpired: read %v, want 50 to 99", got)
-	}
-	if err := r.Close(); err != nil {
-		t.Error(err)
+	for _, hasOption := range []bool{false, true} {
+		s.skipExpired, trial.Consent.Gaps = hasOption, !hasOption
+		must(t, s.Check(t.Context(), trial))
+		must(t, s.Start(t.Context(), trial.Site()))
+		if r, err = s.Open(t.Context(), splits[0], position{20, -1}.encode()); err != nil {
+			t.Fatal(err)
+		}
+		if got := read(t, r.(*reader[string]), 50); got[0] != "50" || got[49] != "99" {
+			t.Errorf("with SkipExpired %t: read %v, want 50 to 99", hasOption, got)
+		}
+		if err := r.Close(); err != nil {
+			t.Error(err)
+		}
 	}
 
 	if _, err := admin.DeleteTopic(t.Context(), topic); err != nil {

@@ -79,9 +79,12 @@ type expiredError struct {
 
 // Error names the records and the remedy.
 func (e *expiredError) Error() string {
+	return e.cause() + ". To continue without them, use the " + remedy.Say(remedy.SkipExpired)
+}
+
+func (e *expiredError) cause() string {
 	return fmt.Sprintf("read %v: the flow continues at offset %d, but the topic starts at %d. The records between "+
-		"have expired (retention.ms, retention.bytes). To continue without them, use the %s",
-		e.partition, e.at, e.first, remedy.Say(remedy.SkipExpired))
+		"have expired (retention.ms, retention.bytes)", e.partition, e.at, e.first)
 }
 
 // countDeleted counts a partition whose topic was deleted, and the records that it is known to have had

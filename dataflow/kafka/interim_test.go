@@ -78,7 +78,7 @@ func TestResumeFromInterim(t *testing.T) {
 	k, err := parseToken(h.tokens[2])
 	must(t, err)
 	h.fence(k.ID)
-	wantPermanent(t, h.resume(1), "-kafka-repeat-from 1")
+	wantPermanent(t, h.resume(1), "-from 1 -allow-repeats")
 
 	deleteRecords(t, h.w.cluster, h.w.topic, 4)
 	must(t, h.resume(2))

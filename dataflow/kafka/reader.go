@@ -20,7 +20,7 @@ type reader[T any] struct {
 	at        position
 	feed      *feed
 	decode    func(Record, *T) error
-	current   *kgo.Record // for the origin of a dead letter
+	current   *kgo.Record // for the origin of a dead letter; nil before the first
 }
 
 // Read decodes the available records, and waits for at least one.
@@ -121,10 +121,10 @@ func (r *reader[T]) handle(err error) error {
 	return hideEOF(r.feed.consumer.outage.markLogin(err))
 }
 
-// skipExpired continues after records that have expired, if the option [SkipExpired] is set. The
-// offset moves without a record.
+// skipExpired continues after records that have expired, if the option [SkipExpired] is set, or if they precede the
+// first record of a return with consent. The offset moves without a record.
 func (r *reader[T]) skipExpired(e *expiredError) error {
-	if !r.source.skipExpired {
+	if !r.source.skipExpired && !(r.feed.consumer.site.Consent.Gaps && r.current == nil) {
 		return operator.Permanent(e)
 	}
 	to := e.first

@@ -17,6 +17,7 @@ import (
 // A history is a trial with a state directory, in which attempts follow one another as in the engine.
 type history struct {
 	*trial
+	consent   operator.Consent
 	dir, host string
 	tokens    map[uint64][]byte // by checkpoint
 	kept      []uint64
@@ -35,14 +36,14 @@ func (h *history) resume(from uint64) error {
 	h.place.Generation++
 	h.s = h.sink()
 	h.refusal = h.s.Check(h.t.Context(), operator.Trial{
-		Generation: h.place.Generation, Restored: from, Kept: h.kept, Host: h.host,
+		Generation: h.place.Generation, Restored: from, Kept: h.kept, Host: h.host, Consent: h.consent,
 		Dir: func(string) string { return h.dir },
 	})
 	err := h.s.Start(h.t.Context(), operator.Site{
 		Generation: h.place.Generation, Restored: from, Kept: slices.Clone(h.kept), Host: h.host,
 		Dir: func() (string, error) { return h.dir, nil },
 	})
-	r := operator.Recovery{State: h.place.State, Step: h.place.Step, Restored: from, Kept: h.kept}
+	r := operator.Recovery{State: h.place.State, Step: h.place.Step, Restored: from, Kept: h.kept, Consent: h.consent}
 	if token := h.tokens[from]; token != nil {
 		r.Tokens = [][]byte{token}
 	}
@@ -130,7 +131,7 @@ func TestGoBack(t *testing.T) {
 		h.publish("c")
 		h.sees("a", "b", "c")
 		h.leaveOpen("x") // the producer of checkpoint 1 may have another transaction by now
-		wantPermanent(t, h.resume(1), old, "write to a new topic", "-kafka-repeat-from 1")
+		wantPermanent(t, h.resume(1), old, "write to a new topic", "-from 1 -allow-repeats")
 
 		h.w.topic = fresh
 		must(t, h.resume(1))
@@ -147,6 +148,12 @@ func TestGoBack(t *testing.T) {
 		must(t, h.resume(1))
 		h.publish("b")
 		h.sees("a", "b", "c", "b")
+
+		h.w.cluster.RepeatFrom, h.consent.Repeats = 0, true
+		must(t, h.resume(1))
+		must(t, h.refusal)
+		h.publish("b")
+		h.sees("a", "b", "c", "b", "b")
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/durable"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/test/kit/wait"
 )
 
@@ -36,6 +37,7 @@ type bench struct {
 	dir       string
 	guarantee dataflow.Guarantee
 	out       *dataflowtest.Collected[int]
+	skipsFrom uint64 // -from, with -allow-gaps
 
 	job   *actors.Job // nil between runs
 	stop  context.CancelFunc
@@ -83,6 +85,7 @@ func (b *bench) start(build func(*dataflow.Graph)) *bench {
 		b.job, err = actors.New(g, actors.Config{
 			Dir: b.dir, Parallelism: 2, CheckpointInterval: 100 * time.Millisecond,
 			Logger: slog.New(slog.NewTextHandler(b, nil)),
+			From:   b.skipsFrom, Consent: operator.Consent{Gaps: true},
 		})
 	}
 	b.err = err

@@ -205,6 +205,16 @@ func TestExpiredWhileDown(t *testing.T) {
 	wantText(t, b.read(f.in()).end(), "removed sequences 5 to 90", "nats.SkipExpired")
 	b.read(f.in(), SkipExpired[number]()).wantOutput(span(1, 4), span(91, 100))
 	b.wantCount("expired", 86)
+	b.stopCleanly()
+
+	f.publish("a", 101, 120)
+	err := b.read(f.in()).end()
+	_, remedy, _ := strings.Cut(fmt.Sprint(err), "start with ")
+	if _, scanErr := fmt.Sscanf(remedy, "-from %d -allow-gaps", &b.skipsFrom); scanErr != nil {
+		t.Fatalf("got %v, want a refusal with -allow-gaps", err)
+	}
+	b.read(f.in()).wantOutput(span(1, 4), span(91, 100), span(111, 120))
+	b.wantCount("expired", 10)
 }
 
 func TestExpiredWhileSlow(t *testing.T) {

@@ -75,6 +75,9 @@ func (r *reader) startFeed(from uint64, isBeginning bool) {
 			skipsExpired: s.skipsExpired, isBeginning: isBeginning, at: r.at, scanned: from,
 		},
 	}
+	if r.site.Consent.Gaps {
+		r.feed.sieve.excused = from
+	}
 	r.feed.start(r.ctx)
 }
 

@@ -8,6 +8,8 @@ type sieve struct {
 	origin       origin
 	isBounded    bool // sequences beyond the origin's end do not matter
 	skipsExpired bool
+	// excused is the position of a return with consent, or 0. Messages that have expired right there are skipped.
+	excused uint64
 	// isBeginning is set during the first request of a start at the earliest message. A full stream drops its earliest
 	// messages all the time, and nobody has asked for these. That excuses the gap before the first message, and with
 	// filters those between the old messages that follow it.
@@ -118,7 +120,7 @@ func (s *sieve) pass(end uint64, b *batch) error {
 	}
 	if !s.stream.isBucket {
 		if first := min(b.view.first, end); from < first && !b.view.compacts {
-			if !s.skipsExpired {
+			if !s.skipsExpired && from != s.excused {
 				return s.stream.errExpired(from, first-1)
 			}
 			b.expired, from = b.expired+first-from, first

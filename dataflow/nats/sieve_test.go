@@ -26,6 +26,12 @@ func TestGaps(t *testing.T) {
 			sieve: sieve{skipsExpired: true}, view: view{first: 23}, sequences: []int{25},
 			want: "1 read, next 26, 13 expired, 2 removed",
 		},
+		"excused": {
+			sieve: sieve{excused: 10}, view: view{first: 15}, sequences: []int{15}, want: "1 read, next 16, 5 expired",
+		},
+		"expired after the excuse": {
+			sieve: sieve{excused: 10}, view: view{first: 15}, sequences: []int{10, 15}, want: "1 read, next 11, lost",
+		},
 		"replaced": {view: view{first: 25, compacts: true}, sequences: []int{25}, want: "1 read, next 26, 4 removed"},
 		"the start of a full stream": {
 			sieve: sieve{stream: filtered, isBeginning: true}, view: view{first: 18}, sequences: []int{12, 16},

@@ -3,6 +3,7 @@ package nats
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -105,8 +106,8 @@ func (s *source) inspect(ctx context.Context, site operator.Site, f func(*conn, 
 		}
 		return f(c, handle)
 	})
-	if err == nil {
-		return nil
+	if _, needsConsent := errors.AsType[*operator.ConsentError](err); err == nil || needsConsent {
+		return err
 	}
 	return services.MarkStart(fmt.Errorf("read %v: %w", s.stream, err))
 }
@@ -216,7 +217,9 @@ func (s *source) checkResume(
 	info := handle.CachedInfo()
 	mayBeGone := s.skipsExpired || s.stream.isBucket || onlyCompacts(&info.Config) || o.isBeginning(at)
 	if first := firstOf(info); at.next < first && !mayBeGone && (!s.isBounded || at.next <= o.End) {
-		return s.stream.errExpired(at.next, first-1)
+		return site.Consent.Require(operator.Consent{Gaps: true}, site.Restored,
+			s.stream.describeExpired(at.next, first-1),
+			"always skip such messages: "+remedy.Say("use the option nats.SkipExpired"))
 	}
 	return nil
 }

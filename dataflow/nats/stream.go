@@ -157,11 +157,15 @@ func (s Stream) errLostEnd(finding string) error {
 
 // errExpired is the error for sequences from first to last that retention has removed.
 func (s Stream) errExpired(first, last uint64) error {
+	return operator.Permanent(fmt.Errorf("%s; raise the limits, and to go on without these messages, %s",
+		s.describeExpired(first, last), remedy.Say("use the option nats.SkipExpired")))
+}
+
+func (s Stream) describeExpired(first, last uint64) string {
 	doubt := ""
 	if len(s.filters) > 0 {
 		doubt = ", and they may have had its subjects"
 	}
-	return operator.Permanent(fmt.Errorf("the limits of %s or a purge have removed sequences %d to %d before the flow "+
-		"read them%s; raise the limits, and to go on without these messages, %s",
-		s.title(), first, last, doubt, remedy.Say("use the option nats.SkipExpired")))
+	return fmt.Sprintf("the limits of %s or a purge have removed sequences %d to %d before the flow read them%s",
+		s.title(), first, last, doubt)
 }

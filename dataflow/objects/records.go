@@ -29,8 +29,8 @@ import (
 // A record that the format cannot encode, or whose partition cannot be in a key, is refused; see [dataflow.OnRefused].
 //
 // Before you go back with -from N, move away the objects of later checkpoints and their _SUCCESS marks, or choose
-// another prefix. With [Roll], N must be a savepoint or a stop. Otherwise the flow is refused, unless [AllowRepeats]
-// permits duplicates.
+// another prefix. With [Roll], N must be a savepoint or a stop. Otherwise the flow is refused, unless the flag
+// -allow-repeats or [AllowRepeats] permits duplicates.
 func Write[T any](s dataflow.Stream[T], name string, to Bucket, f format.File[T], opts ...WriteOption) {
 	sink := &recordSink{recordOptions: recordOptions{step: name, format: container.Handle(f).Format()}}
 	others, err := sink.configure(to, reflect.TypeFor[T](), opts)

@@ -106,6 +106,7 @@ func TestRecordsConform(t *testing.T) {
 
 // A recordTrial calls a sink of records as the engine does.
 type recordTrial struct {
+	consent operator.Consent
 	*trial
 	bucket  Bucket
 	opts    []WriteOption
@@ -152,7 +153,10 @@ func (x *recordTrial) restart() (err error) {
 			x.late.Add(n)
 		}
 	}
-	x.refusal = s.Check(ctx, operator.Trial{State: r.State, Restored: r.Restored, Kept: r.Kept, Tokens: x.tokens})
+	r.Consent, site.Consent = x.consent, x.consent
+	x.refusal = s.Check(ctx, operator.Trial{
+		State: r.State, Restored: r.Restored, Kept: r.Kept, Tokens: x.tokens, Consent: x.consent,
+	})
 	if err := s.Start(ctx, site); err != nil {
 		return err
 	}
@@ -488,8 +492,11 @@ func TestGoingBack(t *testing.T) {
 		wantRemedy(t, from(2), "go back to a savepoint")
 		wantRemedy(t, x.refusal, "")
 		x.must(from(2, AllowRepeats()))
-		wantRemedy(t, from(1), "Move away the objects of all checkpoints after 1")
-		wantRemedy(t, x.refusal, "Move away")
+		x.consent.Repeats = true
+		x.must(errors.Join(from(2), from(1)))
+		x.consent.Repeats = false
+		wantRemedy(t, from(1), "move away the objects of all checkpoints after 1")
+		wantRemedy(t, x.refusal, "start with -from 1 -allow-repeats")
 		x.must(from(1, Prefix("other")))
 		x.want(0, "1", "2 3")
 

@@ -130,7 +130,7 @@ func (s *recordSink) Check(ctx context.Context, t operator.Trial) error {
 }
 
 func (s *recordSink) claim(ctx context.Context, session *session, r operator.Recovery) error {
-	if s.goesBack(r.Restored, r.Kept) {
+	if r.Rewound() > 0 && !s.mayRepeat && !r.Consent.Repeats {
 		return s.checkNoneAfter(ctx, session, r)
 	}
 	if r.Restored > 0 {
@@ -156,11 +156,6 @@ func (s *recordSink) claim(ctx context.Context, session *session, r operator.Rec
 	return err
 }
 
-// goesBack reports whether the flow resumes from an older checkpoint than its latest, and must not repeat records.
-func (s *recordSink) goesBack(restored uint64, kept []uint64) bool {
-	return !s.mayRepeat && len(kept) > 0 && kept[len(kept)-1] > restored
-}
-
 // checkNoneAfter returns an error if the sink has objects that begin after the restored checkpoint.
 func (s *recordSink) checkNoneAfter(ctx context.Context, session *session, r operator.Recovery) error {
 	later, its := "", uint64(0)
@@ -173,10 +168,11 @@ func (s *recordSink) checkNoneAfter(ctx context.Context, session *session, r ope
 	if later == "" {
 		return err
 	}
-	return operator.Permanent(fmt.Errorf("%s has the object %q of checkpoint %08d, whose records the flow would "+
-		"repeat. Move away the objects of all checkpoints after %d and the _SUCCESS of their periods, write to "+
-		"another prefix, or "+remedy.Say("use the option objects.AllowRepeats"),
-		s.files.bucket, later, its, r.Restored))
+	return r.Consent.Require(operator.Consent{Repeats: true}, r.Restored,
+		fmt.Sprintf("%s has the object %q of checkpoint %08d, whose records the flow would repeat",
+			s.files.bucket, later, its),
+		fmt.Sprintf("move away the objects of all checkpoints after %d and the _SUCCESS of their periods, or write to "+
+			"another prefix", r.Restored))
 }
 
 // CheckToken returns an error if the sink cannot finish the objects of a token.
@@ -258,11 +254,10 @@ func parseRecordTokens(all [][]byte) (tokens []*recordToken, err error) {
 // checkOpen returns an error if the flow goes back to a checkpoint at which objects were open.
 func (s *recordSink) checkOpen(latest map[int]*recordToken, site *operator.Site) error {
 	for _, k := range latest {
-		if len(k.Open) > 0 && k.Checkpoint <= site.Restored && s.goesBack(site.Restored, site.Kept) {
-			return operator.Permanent(fmt.Errorf("the object %q was open at checkpoint %d, and may have later "+
-				"records that the flow would repeat; go back to a savepoint, or "+
-				remedy.Say("use the option objects.AllowRepeats"),
-				k.Open[0].Key, site.Restored))
+		if len(k.Open) > 0 && k.Checkpoint <= site.Restored && site.Rewound() > 0 && !s.mayRepeat {
+			return site.Consent.Require(operator.Consent{Repeats: true}, site.Restored, fmt.Sprintf("the object %q was "+
+				"open at checkpoint %d, and may have later records that the flow would repeat", k.Open[0].Key,
+				site.Restored), "go back to a savepoint")
 		}
 	}
 	return nil

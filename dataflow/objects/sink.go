@@ -68,15 +68,15 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 // current returns the session of the current attempt.
 func (s *sink) current() *session { return s.session.Load() }
 
-// Claim returns an error if the bucket already has the files of checkpoints after the one from
-// which the flow resumes. The flow would replace them with older versions.
+// Claim returns an error if the bucket may have files from after the restored checkpoint, and the user has not accepted
+// that the flow replaces them with older versions.
 func (s *sink) Claim(_ context.Context, r operator.Recovery) error {
-	if len(r.Kept) == 0 || r.Kept[len(r.Kept)-1] <= r.Restored {
+	if r.Rewound() == 0 {
 		return nil
 	}
-	return operator.Permanent(fmt.Errorf("%s has the files of checkpoints after %d, up to %d, and the flow would "+
-		"replace them with older versions; resume from the latest checkpoint, or write to another bucket or prefix",
-		s.bucket, r.Restored, r.Kept[len(r.Kept)-1]))
+	return r.Consent.Require(operator.Consent{Repeats: true}, r.Restored, fmt.Sprintf("%s may have files from after "+
+		"checkpoint %d, and the flow would replace them with older versions", s.bucket, r.Restored),
+		"write to another bucket or prefix")
 }
 
 // Check returns the error of Start or Claim.

@@ -99,7 +99,10 @@ func (t Trial) Site() Site {
 
 // Recovery returns the argument for code that a [Checker] shares with [Claimer.Claim].
 func (t Trial) Recovery() Recovery {
-	return Recovery{Flow: t.Flow, State: t.State, Step: t.Step, Restored: t.Restored, Kept: t.Kept, Tokens: t.Tokens}
+	return Recovery{
+		Flow: t.Flow, State: t.State, Step: t.Step, Restored: t.Restored, Kept: t.Kept, Consent: t.Consent,
+		Tokens: t.Tokens,
+	}
 }
 
 // Differs is returned by the [Checker] of a sink whose destination no longer equals its table, for example after a

@@ -46,11 +46,16 @@ type Repeater interface {
 	Repeats() (repeats bool, remedy string)
 }
 
-// Rewound returns the latest checkpoint if the attempt resumes from an older one, and otherwise 0. A source then lacks
-// what it has acknowledged since, and a sink writes records again.
-func (s Site) Rewound() (latest uint64) {
-	if n := len(s.Kept); n > 0 && s.Kept[n-1] > s.Restored {
-		return s.Kept[n-1]
+// Rewound returns the last number in Kept if the attempt resumes from an older checkpoint, and otherwise 0. A source
+// then lacks what it has acknowledged since, and a sink writes records again; see [Consent.Require].
+func (r Recovery) Rewound() (latest uint64) {
+	if n := len(r.Kept); n > 0 && r.Kept[n-1] > r.Restored {
+		return r.Kept[n-1]
 	}
 	return 0
+}
+
+// Rewound is [Recovery.Rewound].
+func (s Site) Rewound() (latest uint64) {
+	return Recovery{Restored: s.Restored, Kept: s.Kept}.Rewound()
 }

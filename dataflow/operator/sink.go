@@ -39,6 +39,8 @@ type Recovery struct {
 	// Kept holds the checkpoints that can still be restored, in ascending order, including Restored. If the attempt
 	// goes back behind commits, as after the loss of their log, one more number follows, which is no lower than theirs.
 	Kept []uint64
+	// Consent is as in [Site].
+	Consent Consent
 	// Generation is the generation of the attempt if another node may already be
 	// running a later attempt, otherwise 0. The sink must not remove output of a
 	// higher generation.

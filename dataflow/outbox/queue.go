@@ -114,7 +114,7 @@ func (q *queue) commit(
 		}
 	}()
 
-	isStale := !q.isRestored && checkpoint == q.site.Restored && goesBack(&q.site)
+	isStale := !q.isRestored && checkpoint == q.site.Restored && q.site.Rewound() > 0
 	if !q.isRestored {
 		q.isRestored = true
 		if err := q.restore(ctx, token, pieces, o.Progress, isStale); err != nil {

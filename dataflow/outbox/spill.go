@@ -151,7 +151,7 @@ func (s *spill) sweep(ctx context.Context) error {
 		return name >= own || s.refs[name] > 0 || s.garbage[name]
 	})
 	s.mu.Unlock()
-	if !goesBack(site) {
+	if site.Rewound() == 0 {
 		return site.Spill.Delete(ctx, names)
 	}
 	for _, name := range names {
@@ -159,6 +159,3 @@ func (s *spill) sweep(ctx context.Context) error {
 	}
 	return nil
 }
-
-// goesBack reports whether an attempt resumes from an older checkpoint than the latest.
-func goesBack(s *operator.Site) bool { return len(s.Kept) > 0 && s.Kept[len(s.Kept)-1] > s.Restored }

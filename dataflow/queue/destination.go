@@ -82,13 +82,11 @@ func (d *destination) Check(ctx context.Context, t operator.Trial) error {
 }
 
 func (d *destination) checkRewind(site operator.Site) error {
-	latest := site.Rewound()
-	if latest == 0 || d.allowsRepeats {
+	if site.Rewound() == 0 || d.allowsRepeats {
 		return nil
 	}
-	return operator.Permanent(fmt.Errorf("%v has the records up to checkpoint %d, and would get those after "+
-		"checkpoint %d again under new IDs; resume from the latest checkpoint, or %s",
-		d.target, latest, site.Restored, remedy.Say("use the option queue.AllowRepeats")))
+	return site.Consent.Require(operator.Consent{Repeats: true}, site.Restored, fmt.Sprintf("%v may have the records "+
+		"after checkpoint %d, and would get them again under new IDs", d.target, site.Restored), "")
 }
 
 func errOtherSink() error {

@@ -448,7 +448,7 @@ func TestGoingBack(t *testing.T) {
 
 		b.config.From = savepoint
 		b.start(b.copying(dataflow.AtLeastOnce))
-		wantText(b.t, b.wait(), "will not come again", "queue.AllowGaps")
+		wantText(b.t, b.wait(), "will not come again", "-allow-gaps", "without -from")
 		b.in.addNumbers(10, 20)
 		b.start(b.copying(dataflow.AtLeastOnce, queue.AllowGaps[int]()))
 		time.Sleep(11 * time.Second)

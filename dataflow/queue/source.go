@@ -163,12 +163,11 @@ func checkPositions(positions []operator.Committed) error {
 }
 
 func (s *source) checkStart(ctx context.Context, site operator.Site) error {
-	if latest := site.Rewound(); latest > 0 {
-		gap := fmt.Sprintf("the messages between checkpoints %d and %d were acknowledged, and will not come again",
-			site.Restored, latest)
-		if !s.allowsGaps {
-			return operator.Permanent(fmt.Errorf("%s; resume from the latest checkpoint, or %s",
-				gap, remedy.Say("use the option queue.AllowGaps")))
+	if site.Rewound() > 0 {
+		gap := fmt.Sprintf("messages that were acknowledged after checkpoint %d will not come again", site.Restored)
+		err := site.Consent.Require(operator.Consent{Gaps: true}, site.Restored, gap, "")
+		if err != nil && !s.allowsGaps {
+			return err
 		}
 		site.Log.Warn(gap)
 	}

@@ -2,7 +2,6 @@ package queue_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/format"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/queue"
 )
 
@@ -150,12 +150,25 @@ func TestSinkGoingBack(t *testing.T) {
 
 		b.config.From = savepoint
 		b.start(flow())
-		wantText(b.t, b.wait(), "under new IDs", "queue.AllowRepeats")
+		wantText(b.t, b.wait(), "under new IDs", "-allow-repeats (")
 		b.start(flow(queue.AllowRepeats()))
 		time.Sleep(time.Second)
 		b.stopCleanly()
-		if !slices.Contains(strings.Fields(b.log.String()), "acknowledged,") {
+		if !strings.Contains(b.log.String(), "will not come again") {
 			b.t.Error("the source has not warned of its gap")
 		}
+
+		plain := define(dataflow.AtLeastOnce, func(g *dataflow.Graph) {
+			queue.WriteJSON(queue.ReadJSON[int](g, "in", b.in), "out", b.in)
+		})
+		b.start(plain)
+		remedy := fmt.Sprintf("start with -from %d -allow-repeats -allow-gaps (", savepoint)
+		if err := b.wait(); strings.Count(fmt.Sprint(err), remedy) != 2 {
+			b.t.Errorf("got %v, want %q from both steps", err, remedy)
+		}
+		b.config.Consent = operator.Consent{Repeats: true, Gaps: true}
+		b.start(plain)
+		time.Sleep(time.Second)
+		b.stopCleanly()
 	})
 }

@@ -40,11 +40,13 @@ func (r *reports[T]) Delivery() operator.Delivery                      { return 
 func (r *reports[T]) Recover(context.Context, operator.Recovery) error { return nil }
 
 // Claim returns an error if the directory has reports of checkpoints after the restored one,
-// because the flow would repeat them.
+// unless the user has accepted that the flow repeats them.
 func (r *reports[T]) Claim(_ context.Context, of operator.Recovery) error {
-	if n := len(of.Kept); n > 0 && of.Kept[n-1] > of.Restored {
-		return operator.Permanent(fmt.Errorf("%s has reports of checkpoint %d, and the flow resumes from %d; resume "+
-			"from the latest checkpoint, or write to another directory", r.dir, of.Kept[n-1], of.Restored))
+	if of.Rewound() > 0 {
+		cause := fmt.Sprintf("%s may have reports from after checkpoint %d, which would be repeated", r.dir, of.Restored)
+		if err := of.Consent.Require(operator.Consent{Repeats: true}, of.Restored, cause, ""); err != nil {
+			return err
+		}
 	}
 	_, err := os.Stat(r.dir)
 	return operator.Permanent(err)
