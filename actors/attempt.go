@@ -191,7 +191,7 @@ func (a *attempt) leaderConfig(next uint64, captureAll bool) lead.Config {
 		Plan: a.plan, Deploy: a.order, Began: a.began, CaptureAll: captureAll, ControlPeriod: cfg.ControlPeriod,
 		Checkpoints: lead.CheckpointConfig{
 			Interval: cfg.CheckpointInterval, Timeout: cfg.CheckpointTimeout,
-			Tolerate: max(cfg.TolerateFailures, 0), Next: next,
+			Tolerate: max(cfg.TolerateFailures, 0), Next: next, IsFirstDue: cfg.endsWithCheckpoint(j.from()),
 		},
 		Messenger: j.host, Go: a.goroutines.Go, Context: a.ctx, End: a.end, Stopping: a.checkpoints.uploads.Stop,
 		Store: &a.checkpoints, AskHosts: a.askAll, Observer: j.stats, Reported: j.stats.Reported,

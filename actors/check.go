@@ -59,12 +59,23 @@ func foresee(store *snapshot.Store, b remote.Preview, from uint64) (p prospect, 
 			p.kept = p.manifest.WithCommits(p.kept, store.NextCheckpoint()-1)
 		}
 	}
+	if from != 0 && b.Downloads {
+		p.kept = p.manifest.WithCommits(p.kept, 0)
+	}
+	if from != 0 && b.Newest > max(from, newestOf(p.kept)) { // it may be damaged
+		p.kept = append(p.kept, b.Newest)
+	}
 	p.goesBack = from != 0 && from < max(b.Newest, newestOf(p.kept))
 	return p, err
 }
 
 // newestOf returns the highest of some numbers of checkpoints, or 0.
 func newestOf(numbers []uint64) uint64 { return slices.Max(append([]uint64{0}, numbers...)) }
+
+// isRewound reports whether the start lacks checkpoints or commits that the flow has made.
+func (p *prospect) isRewound() bool {
+	return newestOf(p.keptOrLost()) > cmp.Or(p.manifest, &snapshot.Manifest{}).ID
+}
 
 // trial describes a start from the state to sources and sinks.
 func (p *prospect) trial(g *plan.Graph, cfg Config) operator.Trial {
@@ -207,7 +218,9 @@ func (j *Job) check(stop context.Context, order *message.Deploy, l *layout, p pr
 	ctx, cancel := j.startContext(stop)
 	defer cancel()
 	t := p.trial(j.graph, j.cfg)
-	t.IsStart, t.IsRepeated, t.Consent = true, j.isChecked, consentOf(j)
+	t.IsStart, t.Consent = true, consentOf(j)
+	// That the start goes back may show only after the claim. Then all connectors must answer again, for one remedy.
+	t.IsRepeated = j.isChecked && !p.isRewound()
 	v := p.check(ctx, l, j.cfg, t)
 	switch err := v.err(); {
 	case err != nil && ctx.Err() != nil:

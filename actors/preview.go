@@ -46,8 +46,26 @@ func ResumeContext(ctx context.Context, g *plan.Graph, cfg Config) (*Resumption,
 	if err != nil {
 		return nil, err
 	}
-	r := &Resumption{}
-	cfg = withoutSpentFrom(ctx, g, cfg)
+	isSpent, err := foreseeSpentFrom(ctx, g, cfg)
+	if err != nil {
+		return &Resumption{Refusals: []error{err}}, err
+	}
+	l := &layout{hosts: []string{""}, plan: compiled, bound: bound}
+	if !isSpent {
+		return preview(ctx, l, cfg)
+	}
+	plain := cfg
+	plain.From = 0
+	r, err := preview(ctx, l, plain)
+	if len(r.Refusals) > 0 {
+		err = cfg.explainSpent(err)
+	}
+	return r, err
+}
+
+// preview is [ResumeContext] for a configuration whose From is in effect, or 0.
+func preview(ctx context.Context, l *layout, cfg Config) (*Resumption, error) {
+	g, r := l.plan.Graph, &Resumption{}
 	p, err := r.findState(ctx, g, cfg)
 	if p.store != nil {
 		defer p.store.Close() // a view has nothing to lose
@@ -71,7 +89,7 @@ func ResumeContext(ctx context.Context, g *plan.Graph, cfg Config) (*Resumption,
 			r.Warnings = append(r.Warnings, text)
 		}
 	}
-	v := p.check(ctx, &layout{hosts: []string{""}, plan: compiled, bound: bound}, cfg, t)
+	v := p.check(ctx, l, cfg, t)
 	r.Changes, r.Refusals, r.Unchecked = withRefusals(v.changes, v.refusals), v.refusals, v.unanswered
 	r.Warnings = append(r.Warnings, v.warnings...)
 	if p.hasGoneBack {

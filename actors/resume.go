@@ -80,6 +80,9 @@ func (j *Job) prepareAttempt(
 	if skipsLog(store, m, from) {
 		order.Kept = m.WithCommits(order.Kept, store.NextCheckpoint()-1)
 	}
+	if skipped && from >= newestOf(order.Kept) { // sinks have the output of the damaged checkpoint
+		order.Kept = append(order.Kept, store.NextCheckpoint()-1)
+	}
 	p := prospect{
 		manifest: m, store: store, state: order.State, generation: order.Generation, kept: order.Kept,
 		goesBack: from != 0 && (skipped || from < newestOf(order.Kept)), isOwned: true,
@@ -137,7 +140,7 @@ func (j *Job) beginGeneration(stop context.Context, order *message.Deploy, l *la
 	if err := store.FoldLocalLog(); err != nil { // of the attempt before
 		return false, err
 	}
-	if j.ignoresFrom, err = isFromSpent(stop, j, g); err != nil {
+	if j.ignoresFrom, err = isFromSpent(stop, j); err != nil {
 		return false, err
 	}
 	from := j.cfg.From

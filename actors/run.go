@@ -123,6 +123,9 @@ func (j *Job) runAttempt(ctx context.Context, number int, isSaved bool) lead.Out
 		// If a service does not answer now, it will be back: its address was right when the checkpoint was taken.
 		retriable := kind == message.Unavailable && order.Restored != nil || errors.Is(err, remote.ErrContended) ||
 			errors.Is(err, errUnread) || errors.Is(err, remote.ErrInterrupted) || errors.Is(err, blob.ErrLost)
+		if j.ignoresFrom && !j.started && !retriable {
+			err = j.cfg.explainSpent(err)
+		}
 		return lead.Outcome{Err: err, Kind: kind, Retriable: retriable}
 	}
 	if finished && len(order.Hosts) == 1 { // prepareAttempt has recovered all sinks

@@ -56,9 +56,11 @@ type Config struct {
 	// SpillDir is the directory for the state that does not fit into Memory. Default State.
 	SpillDir string
 
-	// From is the checkpoint or savepoint to start from. Default the latest. Without FromLabel each start goes back.
+	// From is the checkpoint or savepoint to start from. Default the latest. Without FromLabel or Standby each start
+	// goes back.
 	From uint64
-	// FromLabel, such as "undo release 42", makes From act once for each label, in any number of replicas.
+	// FromLabel, such as "undo release 42", makes From act once for each label, in any number of replicas. With
+	// Standby its default follows from From.
 	FromLabel string
 	// AllowRepeats lets sinks write output again after the return to From, and AllowGaps lets the flow go on without
 	// input or output that is lost. Both end with that return. Without From, AllowRepeats lets each start resume from

@@ -109,9 +109,6 @@ func (s *settings) checkStandby() error {
 		return errors.New("-standby: name the database or bucket that the replicas share, with -copies-url")
 	case s.CopiesLag > 0:
 		return errors.New("-standby: with -copies-lag, the next leader would repeat output; leave that flag out")
-	case s.From != 0 && s.FromLabel == "":
-		return errors.New("-standby: with -from, each new leader would go back again; add a new -from-label, which " +
-			"lets only the first do so")
 	case len(s.Reread) > 0:
 		return errors.New("-standby: with -reread, each new leader would read the tables again; send the command " +
 			"reread to the leader" + remedy.Say(", or give the table the option postgres.Reread"))

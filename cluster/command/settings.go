@@ -37,7 +37,7 @@ type settings struct {
 	Timeout   time.Duration `default:"10m" want:"more than 0" help:"abort a checkpoint that takes longer"`
 	Retain    int           `default:"3" want:"more than 0" help:"number of checkpoints to keep"`
 	From      uint64        `help:"checkpoint or savepoint to start from; 0 = the latest"`
-	FromLabel string        `help:"let -from act only once for this label, so that it can stay"`
+	FromLabel string        `help:"let -from act only once for this label; -standby has one for each -from"`
 	DropState bool          `help:"discard saved state of removed or changed steps"`
 
 	Reread          []string  `help:"tables that sources read again at this start, or all"`
@@ -141,6 +141,9 @@ func (s *settings) config() actors.Config {
 		Restart: actors.RestartPolicy{Attempts: s.RestartAttempts, Backoff: s.RestartBackoff},
 		Window:  governor.Window{Batches: s.Credits, Bytes: s.CreditBytes},
 		Linger:  s.Linger, StopTimeout: s.StopTimeout, Goals: goals, Balance: balancings[s.Balance],
+	}
+	if s.Standby && s.From != 0 { // otherwise each new leader would go back again
+		cfg.FromLabel = cmp.Or(s.FromLabel, fmt.Sprint("from ", s.From))
 	}
 	if s.RestartAttempts == 0 {
 		cfg.Restart.Attempts, cfg.Restart.UserAttempts = -1, -1

@@ -30,6 +30,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/file"
 	"github.com/flyball-stream/flyball/dataflow/gen"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 	"github.com/flyball-stream/flyball/test/kit/simnet"
@@ -84,7 +85,8 @@ type testCluster struct {
 	names []string
 	// parallelism of jobs; 0 is the number of nodes.
 	parallelism int
-	from        uint64        // checkpoint that jobs begin from, 0 for the latest
+	from        uint64 // checkpoint that jobs begin from, 0 for the latest
+	consent     operator.Consent
 	interval    time.Duration // between checkpoints
 
 	mu        sync.Mutex
@@ -343,7 +345,7 @@ type buildFunc = func(*nodev1.Job, *slog.Logger) (*plan.Graph, actors.Config, er
 func (tc *testCluster) buildFlow(j *nodev1.Job, log *slog.Logger) (*plan.Graph, actors.Config, error) {
 	cfg := actors.Config{
 		Parallelism: tc.parallelism, CheckpointInterval: tc.interval, From: tc.from, StoreBytes: 16 << 20,
-		Logger: log, Restart: actors.RestartPolicy{UserAttempts: -1},
+		Logger: log, Restart: actors.RestartPolicy{UserAttempts: -1}, Consent: tc.consent,
 	}
 	if cfg.Parallelism == 0 { // names may change in tests that set the parallelism
 		cfg.Parallelism = len(tc.names)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"connectrpc.com/connect"
 
@@ -217,6 +218,27 @@ func testFromOnce(t *testing.T) {
 	tc.start("a", nil)
 	tc.savepoint("b", "x")
 	tc.finish("b", "x")
+}
+
+// TestSubmitWithConsent goes back beside the files of later checkpoints.
+func TestSubmitWithConsent(t *testing.T) {
+	long.Gate(t)
+	simulate(t, testSubmitWithConsent)
+}
+
+func testSubmitWithConsent(t *testing.T) {
+	tc := startCluster(t, "a", "b", "c")
+	tc.submit("a", "x", -1)
+	first := tc.savepoint("a", "x")
+	time.Sleep(time.Second)
+	tc.mustEnd("a", "x", stop)
+	tc.from = first
+	err := errOf(tc.trySubmit("a", "x", "count", -1))
+	checkRefused(t, err, connect.CodeFailedPrecondition, fmt.Sprintf("start with -from %d -allow-repeats", first))
+	tc.consent.Repeats = true
+	tc.run("a", "x")
+	tc.savepoint("b", "x")
+	tc.mustEnd("b", "x", stop)
 }
 
 // withoutReplicas configures a cluster in which no state has a replica.

@@ -14,6 +14,8 @@ type CheckpointConfig struct {
 	Tolerate int           // checkpoints that may fail in a row before the attempt fails
 	Next     uint64        // number of the first checkpoint
 	Resumes  bool          // the attempt begins at a checkpoint
+
+	IsFirstDue bool // the first periodic checkpoint does not wait for the interval
 }
 
 // A coordinator decides when checkpoints start, when they are durable and committed, and when failed checkpoints
@@ -161,7 +163,9 @@ func (c *coordinator) tick(now time.Time) []command {
 	c.now = now
 	if c.started.IsZero() {
 		c.started = now
-		if c.cfg.Resumes { // no output has been committed for a while
+		if c.cfg.IsFirstDue {
+			c.started = now.Add(-c.cfg.Interval)
+		} else if c.cfg.Resumes { // no output has been committed for a while
 			c.shortenInterval()
 		}
 	}
