@@ -39,13 +39,18 @@ var blobs = map[string]blob.Opener{"postgres": postgres.Blobs}
 func main() {
 	flags := flag.NewFlagSet("service", flag.ExitOnError)
 	address := flags.String("listen", "localhost:8080", "address of the service")
+	var c cluster.Config // an error may advise these flags; they act once, so they can stay
+	flags.Uint64Var(&c.From, "from", 0, "checkpoint to go back to")
+	flags.StringVar(&c.FromLabel, "from-label", "", "new label, to go back to the same checkpoint again")
+	flags.BoolVar(&c.AllowRepeats, "allow-repeats", false, "after -from, write output again")
+	flags.BoolVar(&c.AllowGaps, "allow-gaps", false, "after -from, go on without what is lost")
 	_ = flags.Parse(os.Args[1:]) // it exits on an error
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if flags.NArg() > 0 {
 		os.Exit(administer(ctx, flags.Args()))
 	}
-	if err := serve(ctx, *address); err != nil {
+	if err := serve(ctx, *address, c); err != nil {
 		slog.Error("the service has failed", "err", err)
 		os.Exit(1)
 	}
@@ -54,7 +59,7 @@ func main() {
 // administer runs a command of Flyball that needs the flow: plan checks a release, and forget retires the flow.
 func administer(ctx context.Context, command []string) (exitCode int) {
 	if command[0] != "plan" && command[0] != "forget" {
-		fmt.Fprintln(os.Stderr, "usage: service [-listen ADDRESS | plan | forget]")
+		fmt.Fprintln(os.Stderr, "usage: service [FLAGS | plan | forget]")
 		return 2
 	}
 	args := append([]string{"service"}, command...)
@@ -64,7 +69,7 @@ func administer(ctx context.Context, command []string) (exitCode int) {
 }
 
 // serve answers requests until ctx ends. It outlasts a failure of the flow, which shows in the log and the metrics.
-func serve(ctx context.Context, address string) error {
+func serve(ctx context.Context, address string, c cluster.Config) error {
 	db, err := connect(ctx)
 	if err != nil {
 		return err
@@ -80,10 +85,9 @@ func serve(ctx context.Context, address string) error {
 	params.Webhook.URL = os.Getenv("WEBHOOK_URL")
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	job, err := cluster.Start(ctx, Meter, params, cluster.Config{
-		Name: "meter", CopiesURL: database, Blobs: blobs, Standby: true,
-		Latency: 50 * time.Millisecond, Logger: slog.Default(), Registerer: prometheus.DefaultRegisterer,
-	})
+	c.Name, c.CopiesURL, c.Blobs, c.Standby = "meter", database, blobs, true
+	c.Latency, c.Logger, c.Registerer = 50*time.Millisecond, slog.Default(), prometheus.DefaultRegisterer
+	job, err := cluster.Start(ctx, Meter, params, c)
 	if err != nil {
 		return err
 	}
