@@ -49,7 +49,7 @@ func (v *survey) judgeCounted(b *binding, t *position.Table, now position.Shape)
 
 	gap := v.gapOf(t, d)
 	x.hasGap = gap != ""
-	consents := v.allowsGaps && x.hasGap
+	consents := v.consent.Gaps && x.hasGap
 	isAsked := v.wishes(b.followed) != t.Wishes || consents
 	hasKeys := c.Keys.Epoch != 0 && !c.Keys.IsPartial
 	lacksKeys := b.storesKeys() && c.Keys.Epoch == 0
@@ -74,9 +74,9 @@ func (v *survey) judgeCounted(b *binding, t *position.Table, now position.Shape)
 	case !hasKeys && accepts && (x.hasGap || t.Done):
 		return x.by(skip, cmp.Or(gap, "a user has accepted a gap")), nil
 	case v.lost != nil && !v.lost.needsSlot:
-		return x, b.uncountable(": "+gap, v.gapRemedy()+", or "+acceptGapRemedy)
+		return x, v.requireGaps(b.describeMissed(": "+gap), b.missedRemedy())
 	case x.hasGap:
-		return x, b.uncountable(": "+gap, acceptGapRemedy)
+		return x, b.uncountable(": " + gap)
 	case isAsked && !b.skipsSnapshot && !b.storesKeys() && !t.IsEmpty():
 		return x, b.refuseRepeats()
 	case lacksKeys && (!t.Done || t.End != 0):
@@ -184,13 +184,19 @@ func (v *survey) renewalOf(step string) uint64 {
 }
 
 // uncountable returns the error for lost changes of a counted table whose keys the flow lacks.
-func (b *binding) uncountable(why, advice string) error {
-	text := fmt.Sprintf("table %s%s; step %q cannot tell which rows it has missed. To go on without them, %s",
-		b.table.SQL, why, b.step, advice)
-	if !b.skipsSnapshot {
-		text += ". " + b.recountRemedy()
+func (b *binding) uncountable(why string) error {
+	return operator.Permanent(errors.New(b.describeMissed(why) + ". To go on without them, " + b.missedRemedy()))
+}
+
+func (b *binding) describeMissed(why string) string {
+	return fmt.Sprintf("table %s%s; step %q cannot tell which rows it has missed", b.table.SQL, why, b.step)
+}
+
+func (b *binding) missedRemedy() string {
+	if b.skipsSnapshot {
+		return acceptGapRemedy
 	}
-	return operator.Permanent(errors.New(text))
+	return acceptGapRemedy + ". " + b.recountRemedy()
 }
 
 // refuseRepeats returns the error for a request to read a counted table again whose keys the flow lacks.

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -47,16 +48,19 @@ func (v *survey) refuseFuture() error {
 	}
 	drop := fmt.Sprintf("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '%s'; "+
 		"DROP PUBLICATION IF EXISTS %[1]s", v.slot)
-	return operator.Permanent(fmt.Errorf("%s; %s. Some of these may no longer exist, and new rows may have their "+
-		"keys. To accept the difference, %s. To count again from zero, take a new state directory or prefix, empty "+
-		"the tables that the flow appends to, and run: %s", v.lost.Error(), strings.Join(affected, "; "), v.gapRemedy(), drop))
+	cause := fmt.Sprintf("%s; %s, which may no longer exist, and whose keys new rows may have", v.lost.Error(),
+		strings.Join(affected, "; "))
+	return v.requireGaps(cause, "to count again from zero, take a new state directory or prefix, empty the tables "+
+		"that the flow appends to, and run: "+drop)
 }
 
-// gapRemedy says how to go on after a loss, once.
-func (v *survey) gapRemedy() string {
-	v.namesCommit = true
-	return operator.Consent{Gaps: true}.Remedy(v.restored)
+// requireGaps returns the refusal of a loss that the user may accept for one start. Other is a further remedy.
+func (v *survey) requireGaps(cause, other string) error {
+	return v.consent.Require(operator.Consent{Gaps: true}, v.restored, "database "+v.db.address()+": "+cause, other)
 }
+
+// needsConsent reports whether an error comes from requireGaps.
+func needsConsent(err error) bool { return errors.As(err, new(*operator.ConsentError)) }
 
 // Verify implements [operator.Verifier]. It waits for the database only if that is the sink's, which has just answered.
 func (s *source) Verify(

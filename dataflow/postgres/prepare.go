@@ -61,7 +61,7 @@ func (r *reader) leaveToCheck(refusal error) error {
 	switch {
 	case r.lost.isFuture && r.hasBegun:
 		return operator.Unavailable(operator.Outdated(r.lost.Error()))
-	case refusal != nil && r.namesCommit:
+	case needsConsent(refusal):
 		return errors.New(refusal.Error())
 	}
 	return refusal

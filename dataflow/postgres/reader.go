@@ -56,7 +56,7 @@ func newReader(s *source, slot string, at *position.Position) *reader {
 	r := &reader{
 		survey: survey{
 			source: s, slot: slot, at: at, rereads: s.site.Rereads, renewal: s.site.Renewal, waits: s.isAuto,
-			restored: s.site.Restored, allowsGaps: s.site.Consent.Gaps, hasBucket: s.site.Bucket != "",
+			restored: s.site.Restored, consent: s.site.Consent, hasBucket: s.site.Bucket != "",
 		},
 		site: s.site, outage: remote.NewOutageFor(s.site.WaitFor), requests: &requests{},
 		monitor: startMonitor(s, slot, at.Loading || at.System == ""),
@@ -85,7 +85,7 @@ func (r *reader) Read(ctx context.Context, in *operator.Intake[Event]) error {
 		case err == nil:
 			r.pauses.Reset()
 			r.monitor.passed.Store(uint64(r.at.LSN))
-			r.allowsGaps = r.allowsGaps && r.at.LSN < r.firstEnd // the consent is not for later losses
+			r.consent.Gaps = r.consent.Gaps && r.at.LSN < r.firstEnd // it is not for later losses
 			if r.catchUp() || in.Len() > 0 || r.hasMoved(before) || r.at.Edits != edits {
 				return nil
 			}

@@ -63,7 +63,7 @@ func (r *reader) pass(b *binding, why error) error {
 	switch {
 	case b.progress.From != 0:
 	case r.cannotReread(b.followed):
-		return b.uncountable(fmt.Sprintf(", in the transaction at %v: %v", r.stream.commit, why), acceptGapRemedy)
+		return b.uncountable(fmt.Sprintf(", in the transaction at %v: %v", r.stream.commit, why))
 	case r.isAuto:
 		r.restartBehind(b, why.Error())
 	default:

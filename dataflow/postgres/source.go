@@ -99,7 +99,7 @@ func (s *source) Check(ctx context.Context, t operator.Trial) (err error) {
 	claim := s.claim(t.Site())
 	v := &survey{
 		source: s, slot: claim.Slot(), session: newSession(ctx), rereads: t.Rereads, renewal: t.Renewal,
-		mayBeBehind: !t.IsOwner && !t.GoesBack, restored: t.Restored, allowsGaps: t.Consent.Gaps,
+		mayBeBehind: !t.IsOwner && !t.GoesBack, restored: t.Restored, consent: t.Consent,
 		hasBucket: t.Bucket != "",
 	}
 	defer v.session.close()
@@ -137,8 +137,8 @@ func (s *source) Check(ctx context.Context, t operator.Trial) (err error) {
 	if err == nil && v.lost != nil && t.Reloads != nil {
 		t.Reloads(v.lost.isFuture)
 	}
-	if err == nil {
-		return nil
+	if err == nil || needsConsent(err) { // the engine completes that remedy
+		return err
 	}
 	if err = fmt.Errorf("read database %s: %w", s.db.address(), err); s.db.awaited(err) != "" {
 		return operator.Unavailable(err)

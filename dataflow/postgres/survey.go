@@ -28,9 +28,8 @@ type survey struct {
 	mayBeBehind bool                     // another process may have gone on from the position
 	waits       bool                     // for tables that are gone
 	restored    uint64                   // the checkpoint that has the position
-	allowsGaps  bool                     // the user has accepted a loss at this start
+	consent     operator.Consent         // for this start
 	hasBucket   bool                     // replicas may take turns, and then -reread is refused
-	namesCommit bool                     // a remedy has named restored
 }
 
 // inspect returns the tables and their publication, or the reasons why the flow cannot go on. If that needs a new
@@ -83,7 +82,7 @@ func (v *survey) accept(err error) error {
 	} else if err != nil || v.lost == nil {
 		return err
 	}
-	if v.allowsGaps {
+	if v.consent.Gaps {
 		return nil
 	}
 	if v.lost.isFuture {
@@ -95,17 +94,18 @@ func (v *survey) accept(err error) error {
 	if v.isAuto && !v.lost.isDoubtful || !slices.ContainsFunc(v.tables, isKept) {
 		return nil
 	}
-	remedy := "to read all tables again, start with -reread all" + labelRemedy("each table", v.tables...)
-	if v.hasBucket {
-		remedy = "to read all tables again, " + v.gapRemedy()
+	var notices string
+	for _, f := range v.tables {
+		notices += f.repeatNotice()
 	}
+	if v.hasBucket {
+		return v.requireGaps(v.lost.Error()+notices+"; all tables must be read again", "")
+	}
+	remedy := "to read all tables again, start with -reread all" + labelRemedy("each table", v.tables...)
 	if !v.lost.isDoubtful {
 		remedy += autoRemedy()
 	}
-	for _, f := range v.tables {
-		remedy += f.repeatNotice()
-	}
-	return operator.Permanent(fmt.Errorf("%s; %s", v.lost.Error(), remedy))
+	return operator.Permanent(fmt.Errorf("%s; %s%s", v.lost.Error(), remedy, notices))
 }
 
 // rereadRemedy says how to read a table again.
@@ -243,7 +243,7 @@ func (v *survey) judge(b *binding, now position.Shape) (x verdict, err error) {
 	x.why = cmp.Or(x.why, t.Counting.Lost)
 	x.hasGap = t.Resume != 0 || t.Counting.Lost != ""
 
-	may := v.isAuto || v.mayReread(b.followed) || v.allowsGaps && v.lost != nil
+	may := v.isAuto || v.mayReread(b.followed) || v.consent.Gaps && v.lost != nil
 	if t.Bad.AreUnknown() {
 		x.why, may = cmp.Or(x.why, "it has had bad rows"), true
 	}
