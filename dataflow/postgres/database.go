@@ -40,6 +40,9 @@ type Database struct {
 
 // Connect opens a connection, for programs that also create tables, for example. The caller closes it. Its session
 // uses UTC and has no statement timeout, unless it belongs to a pooler.
+//
+// If the URL has target_session_attrs=primary or read-write, the connection goes to the primary that the flows of the
+// process use. It breaks when that server is replaced or falls silent.
 func (d Database) Connect(ctx context.Context) (*pgx.Conn, error) {
 	dialer := d.anyHost(nil)
 	conn, err := dialer.DialSession(ctx)
@@ -51,10 +54,12 @@ func (d Database) Connect(ctx context.Context) (*pgx.Conn, error) {
 
 // anyHost returns a dialer for the first host that answers. Login is nil for a check, which waits for no refusal.
 func (d Database) anyHost(login *remote.Login) *client.Dialer {
-	return &client.Dialer{Config: d.config, Password: d.Password, Settings: client.Basic, Login: login}
+	return &client.Dialer{
+		Config: d.config, Password: d.Password, Settings: client.Basic, IsWatched: login != nil, Login: login,
+	}
 }
 
-// primary is anyHost for the first host that is no standby. It answers a commit only when that is on its disk.
+// primary is anyHost for the present primary. It answers a commit only when that is on its disk.
 func (d Database) primary(login *remote.Login) *client.Dialer {
 	return &client.Dialer{
 		Config: d.primaryConfig, Password: d.Password, Settings: client.NoTimeouts, IsDurable: true, Login: login,
@@ -101,7 +106,7 @@ func dropClientSettings(config *pgx.ConnConfig) {
 	config.StatementCacheCapacity, config.DescriptionCacheCapacity = cacheCapacity, cacheCapacity
 }
 
-// primaryConfig is config for the first host that is no standby.
+// primaryConfig is config for the present primary.
 func (d Database) primaryConfig() (*pgx.ConnConfig, error) {
 	config, err := d.config()
 	if err == nil {

@@ -12,8 +12,7 @@ import (
 // errorTextReaders has the functions that may search the text of an error, by directory and name, with the reason.
 var errorTextReaders = map[string]string{
 	// Errors of libraries and servers that have no type.
-	"client.IsStandby":          "pgx",
-	"client.causes":             "pgx and crypto/x509",
+	"client.joinTries":          "pgx",
 	"client.Remedy":             "pgx has no type for the stage at which a login has timed out",
 	"command.convertUsageError": "urfave/cli",
 	"kafka.isCorrupt":           "franz-go",

@@ -19,6 +19,8 @@ type backend struct {
 	settings  string       // as rows of VALUES, quoted by the server
 	first     int32        // the process that has answered first
 	process   atomic.Int32 // see Process
+	lacks     factSet
+	socket    *socket // nil unless a locator watches the connection
 }
 
 const backendKey = "flyball backend"
@@ -39,7 +41,8 @@ FROM json_each_text($1) LEFT JOIN pg_catalog.pg_settings ON lower(name) = key
 WHERE coalesce(context IN ('user', 'superuser'), key = 'role' OR key LIKE '%.%')`
 
 // describeBackend gives a new connection its backend, which counts as pooled.
-func describeBackend(ctx context.Context, conn *pgx.Conn, s Settings, isDurable bool) (*backend, error) {
+func describeBackend(ctx context.Context, l link, s Settings, isDurable bool) (*backend, error) {
+	conn := l.conn
 	if conn.PgConn().ParameterStatus("client_encoding") != "UTF8" { // poolers keep this one for each client
 		if _, err := conn.Exec(ctx, "SET client_encoding = 'UTF8'"); err != nil {
 			return nil, err
@@ -60,6 +63,7 @@ func describeBackend(ctx context.Context, conn *pgx.Conn, s Settings, isDurable 
 	}
 	row := lastRow(results)
 	b := &backend{isPooled: true, isDurable: isDurable, first: parseProcess(row[0]), settings: string(row[1])}
+	b.lacks, b.socket = l.lacks, l.socket
 	conn.PgConn().CustomData()[backendKey] = b
 	return b, nil
 }
@@ -86,6 +90,9 @@ func (b *backend) statement(isLocal bool) string {
 func (b *backend) settle(ctx context.Context, conn *pgx.Conn) error {
 	b.isPooled = false
 	b.process.Store(b.first)
+	if b.socket != nil {
+		b.socket.process.Store(b.first)
+	}
 	return CopySettings(ctx, conn.PgConn(), conn)
 }
 

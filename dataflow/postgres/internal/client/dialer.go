@@ -6,6 +6,9 @@
 // statements. Any other connection may lead to a pooler in transaction mode, whose sessions also serve other clients.
 // Invariant: such a connection neither relies on the settings, locks and prepared statements of a session, nor changes
 // them. [Begin] and [Do] apply the settings to one transaction.
+//
+// A process has one [locator] for each database, which finds the primary, and ends the requests that will get no
+// answer. So a request that may take long needs no timeout of its own.
 package client
 
 import (
@@ -32,11 +35,14 @@ type Dialer struct {
 	Settings Settings
 	// IsDurable turns synchronous_commit on if it is off.
 	IsDurable bool
+	// IsWatched subjects a connection to the locator if it leads to a primary although the configuration asks for none.
+	IsWatched bool
 	// Login notes the first success. It may be nil.
 	Login *remote.Login
 
-	isProxied       atomic.Bool // the latest connection was not direct
-	refusesSettings atomic.Bool // in the startup message
+	isProxied       atomic.Bool             // the latest connection was not direct
+	refusesSettings atomic.Bool             // in the startup message
+	lacks           atomic.Pointer[factSet] // on the latest connection
 }
 
 // ErrPooled is the error for a pooler where a session or replication is needed.
@@ -92,11 +98,15 @@ func (d *Dialer) claimSession(ctx context.Context, conn *pgx.Conn) error {
 	return own.settle(ctx, conn)
 }
 
-// DialOther logs in with a connection that open makes, such as one for replication. Its error wraps a [*LoginError].
+// DialOther logs in with a connection that open makes, such as one for replication, at the host of the latest
+// connection to the primary. Its error wraps a [*LoginError].
 func (d *Dialer) DialOther(ctx context.Context, open func(*pgx.ConnConfig) error) error {
 	config, err := d.Config()
 	if err == nil {
-		err = d.logIn(ctx, config, open)
+		l := locatorOf(config)
+		_, err = l.dialPrimary(ctx, d, l.arrange(config)[:1], func(_ context.Context, c *pgx.ConnConfig) (*pgx.Conn, error) {
+			return nil, open(c)
+		})
 	}
 	if isRefusedParameter(err) {
 		err = ErrPooled
@@ -112,18 +122,16 @@ func (d *Dialer) dial(ctx context.Context, mayPrepare bool) (conn *pgx.Conn, err
 	if !mayPrepare {
 		config.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
 	}
-	err = d.logIn(ctx, config, func(c *pgx.ConnConfig) (err error) {
-		conn, err = pgx.ConnectConfig(ctx, c)
-		return err
-	})
+	link, err := locatorOf(config).dial(ctx, d, config)
 	if err != nil {
 		return nil, err
 	}
+	conn = link.conn
 
 	ctx, cancel := context.WithTimeout(ctx, config.ConnectTimeout)
 	defer cancel()
 	ofURL, _ := splitParameters(config.RuntimeParams)
-	b, err := describeBackend(ctx, conn, ofURL.With(d.Settings), d.IsDurable)
+	b, err := describeBackend(ctx, link, ofURL.With(d.Settings), d.IsDurable)
 	if err == nil && uint32(b.first) == conn.PgConn().PID() && config.RuntimeParams[poolerHint] != "true" {
 		err = b.settle(ctx, conn)
 	}

@@ -35,9 +35,29 @@ func (e *LoginError) Error() string {
 	return e.causes()
 }
 
-// causes joins the distinct lines of the error. pgx has one for each try, and by default tries with and without TLS.
+// causes joins the errors of all hosts, which share their heading.
 func (e *LoginError) causes() string {
-	heading, list, hasList := strings.Cut(e.Err.Error(), ":\n\t")
+	hosts, ok := e.Err.(hostErrors)
+	if !ok {
+		return joinTries(e.Err)
+	}
+	texts := []string{joinTries(hosts[0])}
+	heading, _, _ := strings.Cut(texts[0], "`: ")
+	for _, err := range hosts[1:] {
+		texts = append(texts, strings.TrimPrefix(joinTries(err), heading+"`: "))
+	}
+	return strings.Join(texts, "; ")
+}
+
+// hostErrors has an error for each host, and at least one.
+type hostErrors []error
+
+func (h hostErrors) Error() string   { return errors.Join(h...).Error() }
+func (h hostErrors) Unwrap() []error { return h }
+
+// joinTries joins the distinct lines of an error. pgx has one for each try, and by default tries with and without TLS.
+func joinTries(err error) string {
+	heading, list, hasList := strings.Cut(err.Error(), ":\n\t")
 	if !hasList {
 		return strings.ReplaceAll(heading, "\n", "; ")
 	}
@@ -52,6 +72,8 @@ func (e *LoginError) causes() string {
 // Remedy returns advice that is specific to the cause, or "".
 func (e *LoginError) Remedy() string {
 	switch {
+	case errors.Is(e.Err, errFormer):
+		return "start the present primary. If that is lost for good, wait two minutes, or restart the program"
 	case e.IsStandby():
 		return "give the URL of the primary. Only lookups can use a read replica, because sources write to the WAL, too"
 	case errors.As(e.Err, new(x509.UnknownAuthorityError)):
@@ -76,7 +98,7 @@ func (e *LoginError) Unwrap() error { return e.Err }
 
 // IsStandby reports whether a primary was needed, and a standby has answered.
 func (e *LoginError) IsStandby() bool {
-	return strings.Contains(e.Err.Error(), "server is in standby mode") // pgx has no type for it
+	return errors.Is(e.Err, pgconn.ErrStandbyConnection) && !errors.Is(e.Err, errFormer)
 }
 
 // Reason returns the cause without the details that differ between two tries.
@@ -128,31 +150,20 @@ func IsLost(err error) bool {
 		errors.Is(err, pgconn.ErrConnClosed)
 }
 
-// withPassword calls open with the password. The token of a cloud identity is for one host, so each gets a call.
-func withPassword(
-	ctx context.Context, config *pgx.ConnConfig, password secret.Ref, open func(*pgx.ConnConfig) error,
-) (failures error) {
-	if password == "" {
-		return open(config)
-	}
-	configs := []*pgx.ConnConfig{config}
-	if password.IsIdentity() {
-		configs = splitHosts(config)
-	}
-	for _, c := range configs {
-		address := net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port)))
-		credential, err := password.Credential(ctx, secret.Target{Service: secret.Postgres, Address: address, User: c.User})
+// withPassword calls open with the password. The configuration has one host, as the token of a cloud identity does.
+func withPassword(ctx context.Context, c *pgx.ConnConfig, password secret.Ref, open func(*pgx.ConnConfig) error) error {
+	if password != "" {
+		credential, err := password.Credential(ctx, secret.Target{Service: secret.Postgres, Address: hostOf(c), User: c.User})
 		if err != nil {
 			return fmt.Errorf("the password of the database: %w", err)
 		}
 		c.Password = credential.Secret
-		if err = open(c); err == nil {
-			return nil
-		}
-		failures = errors.Join(failures, err)
 	}
-	return failures
+	return open(c)
 }
+
+// hostOf returns the first host of a configuration, with its port.
+func hostOf(c *pgx.ConnConfig) string { return net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port))) }
 
 // splitHosts returns a configuration for each host. Its fallbacks differ only in their use of TLS.
 func splitHosts(config *pgx.ConnConfig) []*pgx.ConnConfig {

@@ -7,6 +7,9 @@ import (
 
 // setLowWater sets the number of bytes from which a TCP connection counts as readable.
 func setLowWater(conn net.Conn, bytes int) {
+	if wrapper, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		conn = wrapper.NetConn()
+	}
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
 		return
