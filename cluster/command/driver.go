@@ -20,6 +20,9 @@ type Driver struct {
 	RunHelp map[string]string
 	// Examples has lines for the help text, in which PROG stands for the program.
 	Examples string
+	// Mends reports whether the driver removes the cause of an error itself. A standby that cannot take over for such an
+	// error returns it from [Host.Run], and does not try again. Mends may be nil.
+	Mends func(error) bool
 	// Run executes the command. Ctx ends when the program is interrupted.
 	Run func(ctx context.Context, h Host, args []string) error
 }
@@ -42,7 +45,7 @@ func (a *app) driverCommand(d Driver) *cli.Command {
 		Action: func(ctx context.Context, cmd *cli.Command) error {
 			ctx, done := a.interruptible(ctx)
 			defer done()
-			a.isDriven = true
+			a.isDriven, a.mends = true, d.Mends
 			return d.Run(ctx, driverHost{a, cmd}, cmd.Args().Slice())
 		},
 	}

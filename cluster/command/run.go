@@ -61,7 +61,7 @@ func (a *app) runConfig(p *plan.Plan) (c runner.Config, err error) {
 	m := a.machine()
 	c = runner.Config{
 		Plan: p, Engine: a.config(), NewJob: a.engine.(newJob), Arguments: a.arguments(),
-		Available: m.Available(), Now: a.now,
+		Available: m.Available(), Now: a.now, IsFinal: a.mends,
 	}
 	if err := m.CheckGoal(c.Engine.Goals.Memory); err != nil {
 		return c, &usageError{err}

@@ -78,7 +78,7 @@ func (c *check) run(ctx context.Context, conn *pgx.Conn) (err error) {
 	case hasMovedOn:
 		return nil
 	case c.status.Committed > c.Restored && (c.sink.key == nil || c.Restored == 0):
-		return c.entry.Ahead(c.status.Committed, c.Restored)
+		return operator.StateLost(c.entry.Ahead(c.status.Committed, c.Restored))
 	case c.Restored == 0:
 		return nil
 	case c.sink.key == nil:

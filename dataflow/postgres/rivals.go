@@ -115,7 +115,11 @@ func admitState(c rival.Claim, census *rival.Census) error {
 	if len(rivals) == 0 {
 		return nil
 	}
-	return operator.Permanent(fmt.Errorf("%s, and this new state would repeat its output. To continue that state, "+
+	mark := operator.Permanent
+	if !slices.ContainsFunc(rivals, func(r rival.Rival) bool { return r.Slot.Name == "" }) { // no process has that state
+		mark = operator.StateLost
+	}
+	return mark(fmt.Errorf("%s, and this new state would repeat its output. To continue that state, "+
 		"start with its directory or bucket; %s. To take over and write all output anew, %s",
 		describeRival(c, rivals[0]), coexistRemedy(), retireRemedy(rivals)))
 }

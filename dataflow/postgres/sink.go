@@ -191,7 +191,7 @@ func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
 		switch {
 		case err != nil:
 		case status.Committed > r.Restored && (s.key == nil || r.Restored == 0):
-			return s.entry.Ahead(status.Committed, r.Restored)
+			return operator.StateLost(s.entry.Ahead(status.Committed, r.Restored))
 		case status.Committed == 0 && s.key != nil && s.target.Others == 0:
 			return client.Do(ctx, conn, func() error { return s.warnOfRows(ctx, conn) })
 		}

@@ -37,6 +37,7 @@ func (s *Survey) Judge(l Local) (outdated bool, err error) {
 	case s.newest == version{} && l.Latest == nil && len(s.packs)+len(s.records) > 0:
 		err = fmt.Errorf("%s has objects of a flow, but none in %s; restore them, or run with the flow's state "+
 			"directory; %s", s.url, checkpointsDir, s.startOver())
+		err = operator.StateLost(err)
 	case outdated && l.Latest != nil && (l.IsFixed || l.Latest.Bucket != s.url):
 		err = fmt.Errorf("%s has checkpoint %d, and another run has gone on with checkpoint %d in %s; to resume from "+
 			"the bucket, %s; to resume from the former, name a new prefix (-copies-url)",
@@ -48,6 +49,7 @@ func (s *Survey) Judge(l Local) (outdated bool, err error) {
 		err = fmt.Errorf("%s was behind the flow: sinks may have the output of checkpoints after %s, which a run from "+
 			"there writes again; accept that with -allow-repeats, or run with the flow's latest state directory",
 			s.url, describe(s.head.info()))
+		err = operator.StateLost(err)
 	}
 	return outdated, operator.Permanent(err)
 }

@@ -379,16 +379,6 @@ func TestKeepFollowsSources(t *testing.T) {
 const endSenders = `SELECT pg_terminate_backend(active_pid, 60000) FROM pg_replication_slots
 	WHERE database = current_database()`
 
-func TestKeepLosesDirectory(t *testing.T) {
-	long.Only(t)
-	a := newAdmin(t, "")
-	a.live("revenue -state lost").stop()
-	_, statements, _ := strings.Cut(a.run(1, a.keep("-state new"), "began with -state lost"), "run: ")
-	a.do(endSenders, statements, "DELETE FROM orders WHERE city = 'Lund'")
-	a.live("-state new")
-	a.follows("revenue_live", "TABLE revenue")
-}
-
 // TestKeepInCopy restores a dump on the same server. The copy has the job's state, but its slot is not the copy's.
 func TestKeepInCopy(t *testing.T) {
 	long.Only(t)

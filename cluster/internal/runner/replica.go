@@ -14,7 +14,7 @@ func (r *Runner) open(cfg actors.Config) (_ execution, err error) {
 		return r.NewJob(r.Plan.Graph, cfg)
 	}
 	r.replica, err = standby.New(standby.Config{
-		Graph: r.Plan.Graph, Engine: cfg, StandsBy: r.markStarted,
+		Graph: r.Plan.Graph, Engine: cfg, StandsBy: r.markStarted, IsFinal: r.IsFinal,
 		Note: func() json.RawMessage { return r.Health().note() },
 		Tell: func(level slog.Level, event, text string) {
 			r.tell(Message{Level: level, Text: text, Attrs: []any{"event", event}})

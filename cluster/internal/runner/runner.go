@@ -65,6 +65,8 @@ type Config struct {
 	Available int64    // bytes of memory that the process can have; 0 if unknown
 	// IsServed says that the runner will have a server, for which it keeps a log, a trend and a history.
 	IsServed bool
+	// IsFinal is as in [standby.Config].
+	IsFinal func(refusal error) bool
 	// Print gets the messages. Any goroutine calls it.
 	Print func(Message)
 	// Observe gets the job's stats at most once in a [WatchPeriod], and before the summary. It may be nil.

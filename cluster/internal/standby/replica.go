@@ -36,6 +36,8 @@ type Config struct {
 	Note func() json.RawMessage
 	// StandsBy is called each time that the replica begins to stand by.
 	StandsBy func()
+	// IsFinal reports whether a refusal ends the run, instead of being tried again. It may be nil.
+	IsFinal func(refusal error) bool
 	// Tell gets the changes of the replica's role.
 	Tell func(level slog.Level, event, text string)
 }
@@ -127,6 +129,9 @@ func (r *Replica) Run(ctx context.Context) error {
 			r.update(func(v *View) { v.Job, v.Leader = nil, "" })
 			r.cfg.Tell(slog.LevelWarn, "deposed", "another replica has taken over")
 		case refused:
+			if r.isFinal(t.err) {
+				return t.err
+			}
 			pause = min(max(2*pause, firstPause), longestPause)
 			r.update(func(v *View) { v.Job, v.Leader, v.Refusal = nil, "", t.err })
 			r.cfg.Tell(slog.LevelError, "refused", fmt.Sprintf("this replica cannot lead, and tries again: %v", t.err))
@@ -134,6 +139,8 @@ func (r *Replica) Run(ctx context.Context) error {
 	}
 	return nil
 }
+
+func (r *Replica) isFinal(refusal error) bool { return r.cfg.IsFinal != nil && r.cfg.IsFinal(refusal) }
 
 // checkStart is check for a replica that starts. It believes a refusal only if that lasts: the check reads the store
 // before it asks the services, and a leader may have created the state or changed the flow in between.
@@ -173,7 +180,7 @@ func (r *Replica) standBy(ctx context.Context, pause time.Duration) bool {
 		if r.View().Refusal != nil && time.Now().After(due) {
 			err := r.check(ctx)
 			r.update(func(v *View) { v.Refusal = err })
-			if err != nil {
+			if err != nil && !r.isFinal(err) { // which the next term returns
 				pause = min(2*pause, longestPause)
 				due = time.Now().Add(pause)
 			}

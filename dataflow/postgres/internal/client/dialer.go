@@ -103,10 +103,9 @@ func (d *Dialer) claimSession(ctx context.Context, conn *pgx.Conn) error {
 func (d *Dialer) DialOther(ctx context.Context, open func(*pgx.ConnConfig) error) error {
 	config, err := d.Config()
 	if err == nil {
-		l := locatorOf(config)
-		_, err = l.dialPrimary(ctx, d, l.arrange(config)[:1], func(_ context.Context, c *pgx.ConnConfig) (*pgx.Conn, error) {
-			return nil, open(c)
-		})
+		s := search{locator: locatorOf(config), dialer: d}
+		s.open = func(_ context.Context, c *pgx.ConnConfig) (*pgx.Conn, error) { return nil, open(c) }
+		_, err = s.run(ctx, s.locator.arrange(config)[:1])
 	}
 	if isRefusedParameter(err) {
 		err = ErrPooled

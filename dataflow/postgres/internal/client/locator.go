@@ -86,7 +86,7 @@ func moveToFront[T any](list []T, i int) []T {
 func (l *locator) dial(ctx context.Context, d *Dialer, config *pgx.ConnConfig) (link, error) {
 	hosts := l.arrange(config)
 	if needsPrimary(config) {
-		return l.dialPrimary(ctx, d, hosts, pgx.ConnectConfig)
+		return search{locator: l, dialer: d, open: pgx.ConnectConfig}.run(ctx, hosts)
 	}
 	validate := config.ValidateConnect
 	if asksFor(config, pgconn.ValidateConnectTargetSessionAttrsPreferStandby) {
@@ -137,12 +137,6 @@ func (l *locator) dialAny(
 		return found, nil
 	}
 	return link{}, failures
-}
-
-// dialPrimary opens a connection to the primary among some hosts.
-func (l *locator) dialPrimary(ctx context.Context, d *Dialer, hosts []*pgx.ConnConfig, open opener) (link, error) {
-	s := search{locator: l, dialer: d, open: open}
-	return s.run(ctx, hosts)
 }
 
 var (

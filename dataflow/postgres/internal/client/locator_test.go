@@ -182,7 +182,8 @@ func TestLookupRemembersHost(t *testing.T) {
 	v.shutAll()
 	d := &Dialer{Settings: Basic, Config: func() (*pgx.ConnConfig, error) {
 		return pgx.ParseConfig("postgres://" + config.User + ":" + config.Password + "@" + v.Address + "," +
-			hostOf(config) + "/" + config.Database + "?target_session_attrs=prefer-standby&connect_timeout=2&sslmode=disable")
+			hostOf(config) + "/" + config.Database +
+			"?target_session_attrs=prefer-standby&connect_timeout=2&sslmode=disable")
 	}}
 	var tries [2]int64
 	for i := range tries {

@@ -153,7 +153,8 @@ func IsLost(err error) bool {
 // withPassword calls open with the password. The configuration has one host, as the token of a cloud identity does.
 func withPassword(ctx context.Context, c *pgx.ConnConfig, password secret.Ref, open func(*pgx.ConnConfig) error) error {
 	if password != "" {
-		credential, err := password.Credential(ctx, secret.Target{Service: secret.Postgres, Address: hostOf(c), User: c.User})
+		target := secret.Target{Service: secret.Postgres, Address: hostOf(c), User: c.User}
+		credential, err := password.Credential(ctx, target)
 		if err != nil {
 			return fmt.Errorf("the password of the database: %w", err)
 		}

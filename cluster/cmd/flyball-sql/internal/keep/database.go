@@ -68,6 +68,9 @@ func (d *database) connect(ctx context.Context) error {
 }
 
 func (d *database) close() {
+	if d.Conn == nil {
+		return
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	_ = d.Close(ctx) // the server rolls an open transaction back
@@ -113,10 +116,12 @@ func (d *database) exclusively(ctx context.Context, f func() error) error {
 
 // Codes of errors.
 const (
+	cannotConnectNow      = "57P03"
 	hasDependents         = "2BP01"
 	idleTimeout           = "25P03"
 	insufficientPrivilege = "42501"
 	lockTimeout           = "55P03"
+	objectInUse           = "55006"
 	queryCanceled         = "57014"
 	undefinedTable        = "42P01"
 )

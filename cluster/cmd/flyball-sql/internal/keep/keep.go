@@ -58,9 +58,10 @@ func Driver() command.Driver {
 	f := new(flags)
 	return command.Driver{
 		Name: "keep", Args: "URL [VIEW]...", Usage: "keep views of PostgreSQL current, as tables in their database",
-		Flags: f, RunHelp: runHelp, Examples: examples,
+		Flags: f, RunHelp: runHelp, Examples: examples, Mends: isStateLost,
 		Run: func(ctx context.Context, h command.Host, args []string) error {
-			k := &keeper{flags: *f, host: h, jobName: h.Flag("job"), db: database{address: args[0]}}
+			k := &keeper{flags: *f, host: h, jobName: h.Flag("job"), directory: h.Flag("state")}
+			k.db.address = args[0]
 			return k.execute(ctx, args[1:])
 		},
 	}
@@ -69,9 +70,10 @@ func Driver() command.Driver {
 // A keeper executes one command line.
 type keeper struct {
 	flags
-	host    command.Host
-	jobName string // "" if the user has named none
-	db      database
+	host      command.Host
+	jobName   string // "" if the user has named none
+	directory string // of -state, or ""
+	db        database
 }
 
 func (k *keeper) execute(ctx context.Context, views []string) error {
@@ -79,19 +81,20 @@ func (k *keeper) execute(ctx context.Context, views []string) error {
 		return &command.ExitError{Code: command.ExitUsage, Err: fmt.Errorf("keep: %w", err)}
 	}
 	adviseKeep()
+	defer k.db.close()
+	if !k.Check && !k.Verify && !k.Remove {
+		return k.run(ctx, views)
+	}
 	if err := k.db.connect(ctx); err != nil {
 		return err
 	}
-	defer k.db.close()
 	switch {
 	case k.Check:
 		return k.check(ctx, views)
 	case k.Verify:
 		return k.verify(ctx, views)
-	case k.Remove:
-		return k.remove(ctx, views)
 	}
-	return k.run(ctx, views)
+	return k.remove(ctx, views)
 }
 
 var plainName = regexp.MustCompile(`^\w{1,30}$`)

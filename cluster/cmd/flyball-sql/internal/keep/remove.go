@@ -89,8 +89,8 @@ func (d *database) dropTables(ctx context.Context, views []*view) error {
 // The IDs of spilled rows begin with a hash of their state and step.
 const deleteRows = `
 SELECT format('DELETE FROM flyball_keep.%I WHERE %I = %L', name, key, $1::text)
-FROM (VALUES ('jobs', 'name'), ('progress', 'job'), ('clocks', 'job'), ('flyball_blobs', 'prefix'),
-	('flyball_leases', 'prefix')) t (name, key)
+FROM (VALUES ('progress', 'job'), ('clocks', 'job'), ('flyball_blobs', 'prefix'), ('flyball_leases', 'prefix'))
+	t (name, key)
 WHERE to_regclass('flyball_keep.' || name) IS NOT NULL
 UNION ALL SELECT format($f$
 	WITH gone AS (DELETE FROM %1$s.flyball_ledger WHERE state = ANY (%2$L) RETURNING state || '/' || step AS name)
@@ -107,25 +107,50 @@ const (
 		WHERE slot_name ~ $1 AND database = current_database()`
 )
 
-// checkStopped returns an error if a job has a process. It gives the sessions of one that has just ended time to go.
-func (d *database) checkStopped(ctx context.Context, j *job) error {
+// lockJob takes the lock of a job until the transaction ends, unless a process has it. It gives the sessions of one
+// that has just ended time to go.
+func (d *database) lockJob(ctx context.Context, j *job) (isFree bool, err error) {
 	for range 20 {
-		var isFree bool
-		err := d.QueryRow(ctx, "SELECT pg_try_advisory_xact_lock($1, $2)", lockClass, j.ID).Scan(&isFree)
+		err = d.QueryRow(ctx, "SELECT pg_try_advisory_xact_lock($1, $2)", lockClass, j.ID).Scan(&isFree)
 		if err != nil || isFree {
-			return err
+			break
 		}
 		_ = pause(ctx, 100*time.Millisecond) // the query fails with ctx
+	}
+	return isFree, err
+}
+
+// checkStopped is lockJob with an error if the job has a process.
+func (d *database) checkStopped(ctx context.Context, j *job) error {
+	if isFree, err := d.lockJob(ctx, j); err != nil || isFree {
+		return err
 	}
 	return fmt.Errorf("job %q is running; stop its processes first", j.Name)
 }
 
-// dropJob removes a job without the help of its state, which may be lost or on another machine. The slot goes last,
-// because no rollback brings it back.
+// dropJob removes a job. The slot goes last, because no rollback brings it back.
 func (d *database) dropJob(ctx context.Context, j *job) error {
 	if err := d.checkStopped(ctx, j); err != nil {
 		return err
 	}
+	if err := d.dropTables(ctx, j.views); err != nil {
+		return err
+	}
+	if err := d.deleteState(ctx, j); err != nil {
+		return err
+	}
+	if err := d.exec(ctx, "DELETE FROM flyball_keep.jobs WHERE name = $1", j.Name); err != nil {
+		return err
+	}
+	if err := d.uninstall(ctx); err != nil {
+		return err
+	}
+	return d.exec(ctx, dropSlots, j.slots())
+}
+
+// deleteState deletes what the runs of a job have made in the database, except its slot and the rows of its tables. It
+// needs no help from the state, which may be lost or on another machine.
+func (d *database) deleteState(ctx context.Context, j *job) error {
 	var states []string
 	ledger, err := d.find(ctx, "flyball_keep.flyball_ledger")
 	if ledger.OID != 0 {
@@ -134,19 +159,10 @@ func (d *database) dropJob(ctx context.Context, j *job) error {
 	if err != nil {
 		return err
 	}
-	if err := d.dropTables(ctx, j.views); err != nil {
-		return err
-	}
 	if err := d.execEach(ctx, deleteRows, j.Name, states); err != nil {
 		return err
 	}
-	if err := d.execEach(ctx, dropPublications, j.slots()); err != nil {
-		return err
-	}
-	if err := d.uninstall(ctx); err != nil {
-		return err
-	}
-	return d.exec(ctx, dropSlots, j.slots())
+	return d.execEach(ctx, dropPublications, j.slots())
 }
 
 // dropOutside has the statements that drop the procedures in other schemas, and the ledgers that no other flow uses.

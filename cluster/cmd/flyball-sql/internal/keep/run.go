@@ -1,49 +1,81 @@
 package keep
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"math/rand/v2"
-	"os"
-	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 
-	"github.com/jackc/pgx/v5"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
+
+var errRemoved = errors.New("the job has been removed from the database")
 
 // run adds views to a job, and runs it until ctx ends.
 func (k *keeper) run(ctx context.Context, names []string) error {
 	k.limitGarbage()
 	w := &watcher{keeper: k}
-	if err := k.db.exclusively(ctx, func() error { return w.start(ctx, names) }); err != nil {
+	if err := w.begin(ctx, names); err != nil {
 		return err
 	}
 	for {
 		running := w.job
-		w.hasMigrated = false
+		w.hasMigrated, w.hasReconnected = false, false
 		err := w.runScript(ctx)
 		if ctx.Err() == nil && err != nil {
 			w.lookForCause(ctx)
 		}
-		switch {
-		case w.job == nil:
-			return errors.New("the job has been removed from the database")
-		case ctx.Err() != nil || w.job.Version == running.Version && (err == nil || !w.hasMigrated):
+		if w.job == nil {
+			return errRemoved
+		}
+		if ctx.Err() != nil || !w.goesOn(ctx, running, err) {
 			k.host.Say("the tables keep their rows. While the job has no process, the server retains WAL for it; "+
 				"to end it for good, run: keep -remove -job %s URL", running.Name)
 			return err
-		case err != nil:
-			k.host.Say("that run had the definitions from before a migration; going on with the new ones")
-		default:
-			k.host.Say("views or tables have changed; going on with their new definitions")
+		}
+		if w.mustBegin() {
+			if err := w.begin(ctx, nil); err != nil {
+				return err
+			}
 		}
 	}
 }
+
+// goesOn reports whether another run follows one that has ended with err, and says why.
+func (w *watcher) goesOn(ctx context.Context, ran *job, err error) bool {
+	switch isRevised := w.job.Script != ran.Script; {
+	case w.isSetBack:
+		w.host.Warn(fmt.Sprintf("a failover or a restore has taken back changes of job %q; making them again", ran.Name))
+	case w.job.isCondemned():
+		w.host.Say("another process has found the state lost or damaged; going on with a new one")
+	case w.damage != nil: // begin reports it
+	case err == nil && isRevised:
+		w.host.Say("views or tables have changed; going on with their new definitions")
+	case err == nil:
+		return false
+	case !isRevised && (isStateLost(err) || w.lacksState(ctx)):
+		w.damage = err
+		_ = pause(ctx, w.holdOff) // begin fails with ctx
+		w.holdOff = min(2*w.holdOff+time.Second, time.Minute)
+	case isRevised || w.hasMigrated:
+		w.host.Say("that run had the definitions from before a migration; going on with the new ones")
+	case w.hasReconnected || operator.IsUnavailable(err) && !operator.IsPermanent(err):
+		w.host.Warn(indent("starting again after an outage of the database:\n" + err.Error()))
+		return pause(ctx, time.Second) == nil
+	default:
+		return false
+	}
+	return true
+}
+
+func (w *watcher) lacksState(ctx context.Context) bool {
+	why, _ := w.findAbsence(ctx, w.job) // without an answer, the error of the run counts
+	return why != ""
+}
+
+// mustBegin reports whether the job cannot run as it is stored.
+func (w *watcher) mustBegin() bool { return w.isSetBack || w.damage != nil || w.job.isCondemned() }
 
 // lookForCause revises the job after a failed run. A migration may be the cause, even one that the stamp does not show.
 // It may also be still under way, and so make a revision fail.
@@ -52,115 +84,10 @@ func (w *watcher) lookForCause(ctx context.Context) {
 		w.retry, w.recheck = time.Time{}, time.Now()
 		err := w.look(ctx)
 		w.report(err)
-		if err == nil || attempt >= 3 && !isTransient(err) || pause(ctx, time.Second) != nil {
+		if err == nil || attempt >= 3 && !isTransient(err) && !w.db.IsClosed() || pause(ctx, time.Second) != nil {
 			return
 		}
 	}
-}
-
-// start stores the job with some further views.
-func (w *watcher) start(ctx context.Context, names []string) error {
-	jobs, err := w.db.jobs(ctx)
-	if err != nil {
-		return err
-	}
-	j := findJob(jobs, cmp.Or(w.jobName, defaultJob))
-	if j == nil {
-		j = &job{
-			Name: cmp.Or(w.jobName, defaultJob), ID: 1 + rand.N[int32](math.MaxInt32),
-			Directory: w.host.Flag("state"), Publication: w.Publication,
-		}
-	}
-	for _, name := range names {
-		switch owner, v, err := w.db.lookUp(ctx, append(jobs, j), name); {
-		case err != nil:
-			return err
-		case owner == nil:
-			j.views, w.added = append(j.views, v), append(w.added, v.Name)
-		case owner != j:
-			return fmt.Errorf("another job keeps %s; to run that one, pass -job %s", v.Name, owner.Name)
-		}
-	}
-	if len(j.views) == 0 {
-		return fmt.Errorf("job %q has no view yet; name one after the URL, or list them with -check", j.Name)
-	}
-	slices.SortFunc(j.views, func(a, b *view) int { return cmp.Compare(a.Name, b.Name) })
-
-	if err := w.setFlags(j); err != nil {
-		return err
-	}
-	if err := w.checkSlot(ctx, j); err != nil {
-		return err
-	}
-	if err := w.revise(ctx, jobs, j); err != nil {
-		return err
-	}
-	w.adopt(j)
-	for _, v := range j.views {
-		if i := slices.IndexFunc(v.warnings, isOfCollation); i >= 0 {
-			w.host.Warn(v.Target.SQL + " may differ from its view: " + v.warnings[i])
-		}
-	}
-	return w.announce(ctx)
-}
-
-func findJob(jobs []*job, name string) *job {
-	if i := slices.IndexFunc(jobs, func(j *job) bool { return j.Name == name }); i >= 0 {
-		return jobs[i]
-	}
-	return nil
-}
-
-// setFlags sets the flags of the job's runs.
-//
-// All state can be computed again from the database, so a run discards incompatible state. For that reason a job has
-// its own directory below -state, in which it meets no other script's state.
-func (k *keeper) setFlags(j *job) error {
-	flags := map[string]string{
-		"job": j.Name, "drop-state": "true", "interval": cmp.Or(k.host.Flag("interval"), defaultInterval),
-	}
-	if k.host.Flag("interval") == "" && cmp.Or(k.host.Flag("governor"), "governor") == "governor" {
-		flags["latency"] = cmp.Or(k.host.Flag("latency"), defaultLatency)
-	}
-	switch dir := k.host.Flag("state"); {
-	case k.Publication != "" && k.Publication != j.Publication:
-		return fmt.Errorf("job %q has another publication; leave -publication out, or first -remove the job", j.Name)
-	case dir == "" && j.Directory != "":
-		return fmt.Errorf("job %q has its state in a directory; pass -state %s", j.Name, j.Directory)
-	case dir != "" && j.Directory == "":
-		return fmt.Errorf("job %q has its state in the database; leave -state out, or first -remove the job", j.Name)
-	case dir != "":
-		flags["state"] = j.stateIn(dir)
-	default:
-		flags["copies-url"], flags["standby"] = "env:"+stateVariable, "true"
-	}
-	return k.host.SetFlags(flags)
-}
-
-// checkSlot returns an error if a job has run in another database, or with a directory that is not there.
-func (k *keeper) checkSlot(ctx context.Context, j *job) error {
-	const query = "SELECT slot_name, database, current_database() FROM pg_replication_slots WHERE slot_name ~ $1"
-	var slot, its, ours string
-	switch err := k.db.QueryRow(ctx, query, j.slots()).Scan(&slot, &its, &ours); {
-	case errors.Is(err, pgx.ErrNoRows):
-		return nil
-	case err != nil:
-		return err
-	case its != ours:
-		return fmt.Errorf("job %q is a copy of the one in database %s; run keep -remove on this database, and then "+
-			"name the views again", j.Name, its)
-	}
-	dir := k.host.Flag("state")
-	if _, err := os.Stat(dir); dir == "" || err == nil {
-		return nil
-	}
-	return fmt.Errorf("the state of job %q is not in %s; it began with -state %s. If that is lost, stop the job's "+
-		"other process, and to compute the tables again, run: SELECT pg_drop_replication_slot('%s'); "+
-		"DROP PUBLICATION IF EXISTS %[4]s", j.Name, dir, j.Directory, slot)
-}
-
-func (j *job) stateIn(dir string) string {
-	return filepath.Join(dir, fmt.Sprintf("%s-%08x", j.Name, j.ID))
 }
 
 // runScript runs the job's script until it ends or is replaced.
@@ -182,7 +109,7 @@ func (w *watcher) runScript(ctx context.Context) error {
 			if err := w.look(ctx); ctx.Err() == nil {
 				w.report(err)
 			}
-			if w.job == nil || w.job.Version != j.Version || pause(running, w.period()) != nil {
+			if w.job == nil || w.mustBegin() || w.job.Script != j.Script || pause(running, w.period()) != nil {
 				return
 			}
 		}

@@ -3,12 +3,16 @@ package keep
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/flyball-stream/flyball/actors/snapshot"
 )
 
 // A watcher accompanies the runs of a job: it follows migrations and rights, and sets marks.
@@ -20,7 +24,14 @@ type watcher struct {
 	awaited int64 // the mark at which the run has caught up, or 0
 	isLive  bool
 
-	hasMigrated bool // the stamp has changed during the run
+	hasMigrated    bool // the stamp has changed during the run
+	hasReconnected bool // during the run
+	isUnproven     bool // no process had the job when this one came, and no mark has passed since
+
+	history   history
+	isSetBack bool          // the database has lost the job, or some of its revisions
+	damage    error         // of the state, which ends the run
+	holdOff   time.Duration // before the next discard; it grows until the tables are live
 
 	failure  error     // of the latest revision
 	retry    time.Time // of that revision
@@ -44,10 +55,31 @@ func (w *watcher) period() time.Duration {
 
 // announce shows for as long as the session lasts that the job has a process. The timeouts end the session of one
 // that is paused or cut off, and so release its locks.
+//
+// If the job had no process, its server may be another one, whose tables are read again. So they are not shown as live
+// until a new mark has passed.
 func (w *watcher) announce(ctx context.Context) error {
+	const isAlone = "SELECT EXISTS (SELECT FROM flyball_keep.positions WHERE job = $1 AND NOT is_running)"
+	err := w.db.QueryRow(ctx, isAlone, w.job.Name).Scan(&w.isUnproven)
+	if w.isUnproven {
+		w.awaited, w.isLive = 0, false
+		err = w.distrust(ctx)
+	}
+	if err != nil && serverError(err).Code != undefinedTable {
+		return err
+	}
 	const query = `SELECT pg_advisory_lock_shared($1, $2), set_config('idle_session_timeout', '1min', false),
 		set_config('idle_in_transaction_session_timeout', '1min', false)`
 	return w.db.exec(ctx, query, lockClass, w.job.ID)
+}
+
+// distrust makes the tables of the job so old that they count as behind, unless they have the awaited mark. An earlier
+// time is still true. It does not wait for a commit of the job, after which the next look comes.
+func (w *watcher) distrust(ctx context.Context) error {
+	const update = `UPDATE flyball_keep.progress SET as_of = now() - interval '20 s' WHERE job IN (
+		SELECT job FROM flyball_keep.progress WHERE job = $1 AND ($2 = 0 OR mark < $2::int8)
+			AND as_of > now() - interval '20 s' FOR UPDATE SKIP LOCKED)`
+	return w.db.atomically(ctx, func() error { return w.db.exec(ctx, update, w.job.Name, w.awaited) })
 }
 
 // report prints an error unless it repeats.
@@ -83,29 +115,36 @@ func (w *watcher) adopt(j *job) {
 
 // look does all that is due.
 func (w *watcher) look(ctx context.Context) error {
-	if w.job == nil {
+	if w.job == nil || w.mustBegin() {
 		return nil
 	}
 	if err := w.db.export(); err != nil { // a file may have a new password
 		return err
 	}
 	if w.db.IsClosed() {
+		w.hasReconnected, w.retry = true, time.Time{}
 		if err := w.db.connect(ctx); err != nil {
 			return err
 		}
 		if err := w.announce(ctx); err != nil {
+			w.db.close()
 			return err
 		}
 	}
-	version := w.job.Version
+	script := w.job.Script
 	err := w.db.exclusively(ctx, func() error {
-		if err := w.followCatalog(ctx); err != nil || w.job == nil {
+		if err := w.followCatalog(ctx); err != nil || w.job == nil || w.mustBegin() {
 			return err
 		}
 		return errors.Join(w.withdraw(ctx), w.db.atomically(ctx, func() error { return w.copyRights(ctx, w.job.Name) }))
 	})
-	if w.job == nil || w.job.Version != version || w.db.IsClosed() {
+	if w.job == nil || w.isSetBack || w.job.Script != script || w.db.IsClosed() {
 		return err
+	}
+	if w.isLive && w.directory != "" { // the run would wait a minute for it to come back
+		if _, err := snapshot.Owner(w.job.stateIn(w.directory)); errors.Is(err, fs.ErrNotExist) {
+			w.damage = fmt.Errorf("the state directory is gone: %w", err)
+		}
 	}
 	return errors.Join(err, w.failure, w.beat(ctx))
 }
@@ -121,18 +160,37 @@ func (w *watcher) withdraw(ctx context.Context) error {
 
 // followCatalog adopts the revisions of other processes, and makes one after a migration.
 func (w *watcher) followCatalog(ctx context.Context) error {
-	const query = "SELECT version, stamp, (" + stampSQL + ") FROM flyball_keep.jobs WHERE name = $1 AND id = $2"
+	const query = "SELECT version, sha256(convert_to(script, 'UTF8')) = $3, stamp, (" + stampSQL + ") " +
+		"FROM flyball_keep.jobs WHERE name = $1 AND id = $2"
 	var version int64
+	var isSame bool
 	var stored, stamp string
-	err := w.db.QueryRow(ctx, query, w.job.Name, w.job.ID).Scan(&version, &stored, &stamp)
-	if errors.Is(err, pgx.ErrNoRows) || serverError(err).Code == undefinedTable {
-		w.job = nil
+	digest := sha256.Sum256([]byte(w.job.Script))
+	err := w.db.QueryRow(ctx, query, w.job.Name, w.job.ID, digest[:]).Scan(&version, &isSame, &stored, &stamp)
+	isGone := errors.Is(err, pgx.ErrNoRows) || serverError(err).Code == undefinedTable
+	if err != nil && !isGone {
+		return err
+	}
+	now, err := w.db.locate(ctx, w.history.latest)
+	if err != nil {
+		return err
+	}
+	if isGone {
+		fork := func(timeline int32) uint64 { return w.db.findFork(ctx, now.timeline, timeline) }
+		if w.isSetBack = w.history.mayHaveLost(now, fork); !w.isSetBack {
+			w.job = nil
+		}
 		return nil
 	}
+	if w.isSetBack = version < w.job.Version; w.isSetBack {
+		return nil
+	}
+	w.history.note(now, !isSame)
+
 	isStale := stamp != stored || !w.recheck.IsZero() && !time.Now().Before(w.recheck)
-	isDue := isStale && version == w.job.Version && time.Now().After(w.retry)
-	if err != nil || !isDue && version == w.job.Version && stored == w.job.Stamp {
-		return err
+	isDue := isStale && isSame && time.Now().After(w.retry)
+	if !isDue && isSame && stored == w.job.Stamp {
+		return nil
 	}
 
 	jobs, err := w.db.jobs(ctx)
@@ -181,6 +239,11 @@ func (w *watcher) beat(ctx context.Context) error {
 	if w.awaited == 0 {
 		return d.QueryRow(ctx, "SELECT flyball_keep.mark()").Scan(&w.awaited)
 	}
+	if w.isUnproven {
+		if err := w.distrust(ctx); err != nil {
+			return err
+		}
+	}
 	if err := d.atomically(ctx, func() error { return d.exec(ctx, heartbeat, w.job.Name) }); err != nil || w.isLive {
 		return err
 	}
@@ -194,6 +257,6 @@ func (w *watcher) beat(ctx context.Context) error {
 			w.host.Say("%s", v.swapAdvice())
 		}
 	}
-	w.added = nil
+	w.added, w.isUnproven, w.holdOff = nil, false, 0
 	return nil
 }

@@ -1,0 +1,18 @@
+package operator
+
+import "errors"
+
+// StateLost marks the refusal of a start whose state is missing, or older than the output of the flow. A program that
+// can compute all its state again may then start over. The error is [Permanent].
+//
+// It is for the engine and the built-in connectors, and may change in any release.
+func StateLost(err error) error { return Permanent(&stateLost{err}) }
+
+type stateLost struct{ error }
+
+func (s *stateLost) Unwrap() error { return s.error }
+
+// IsStateLost reports whether err or an error that it wraps is marked with [StateLost].
+//
+// It is for the engine and the built-in connectors, and may change in any release.
+func IsStateLost(err error) bool { return errors.As(err, new(*stateLost)) }
