@@ -37,7 +37,7 @@ type settings struct {
 	Timeout   time.Duration `default:"10m" want:"more than 0" help:"abort a checkpoint that takes longer"`
 	Retain    int           `default:"3" want:"more than 0" help:"number of checkpoints to keep"`
 	From      uint64        `help:"checkpoint or savepoint to start from; 0 = the latest"`
-	FromLabel string        `help:"let -from act only once for this label; -standby has one for each -from"`
+	FromLabel string        `help:"let -from act only once for this label, so that it can stay"`
 	DropState bool          `help:"discard saved state of removed or changed steps"`
 
 	Reread          []string  `help:"tables that sources read again at this start, or all"`
