@@ -11,7 +11,6 @@ import (
 	"github.com/flyball-stream/flyball/actors/internal/lead"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot/remote"
-	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -122,7 +121,7 @@ func (j *Job) runAttempt(ctx context.Context, number int, isSaved bool) lead.Out
 		kind := message.KindOf(err, message.State)
 		// If a service does not answer now, it will be back: its address was right when the checkpoint was taken.
 		retriable := kind == message.Unavailable && order.Restored != nil || errors.Is(err, remote.ErrContended) ||
-			errors.Is(err, errUnread) || errors.Is(err, remote.ErrInterrupted) || errors.Is(err, blob.ErrLost)
+			errors.Is(err, errUnread) || errors.Is(err, remote.ErrInterrupted) || remote.IsInterrupted(err)
 		if j.ignoresFrom && !j.started && !retriable {
 			err = j.cfg.explainSpent(err)
 		}

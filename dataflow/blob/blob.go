@@ -76,13 +76,17 @@ type Leaser interface {
 type Fallible interface {
 	// Given returns a view of the store whose Put and Delete take effect only if all of some distinct objects exist,
 	// and otherwise return [ErrLost]. The check and the write are one transaction. Delete also checks if it has no name.
-	Given(names []string) Store
+	// Unless started is 0, they also return [ErrReplaced] on a server with another value of Started.
+	Given(names []string, started int64) Store
 	// Server describes the server that has the store now.
 	Server(ctx context.Context) (operator.Primary, error)
 }
 
 // ErrLost is the error of a [Fallible] store that lacks an object which a write requires.
 var ErrLost = errors.New("the store has lost its latest writes, in a failover or a restore")
+
+// ErrReplaced is the error of a [Fallible] store that is no longer on the server which a write requires.
+var ErrReplaced = errors.New("the server has restarted or failed over")
 
 // A Reloader is a [Store] with credentials in its URL, which may be rotated while a flow runs.
 //

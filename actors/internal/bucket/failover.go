@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/snapshot/remote"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // This file has a job's part for a store that may lose its latest writes. The protocol is in guard.go and witness.go of
@@ -26,6 +28,14 @@ func generationAfter(known snapshot.Generation, now time.Time) snapshot.Generati
 		return g
 	}
 	return known + 1 + rand.N[snapshot.Generation](1000)
+}
+
+// readsDatabase reports whether a failover may take back input that a flow has read.
+func readsDatabase(g *plan.Graph) bool {
+	return slices.ContainsFunc(g.Steps, func(s *plan.Step) bool {
+		_, ok := operator.As[operator.Verifier](s.End())
+		return ok
+	})
 }
 
 // DescribeLoss says that the store has gone back.

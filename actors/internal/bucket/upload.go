@@ -13,7 +13,6 @@ import (
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/snapshot/remote"
-	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -141,7 +140,7 @@ var errExpiring = errors.New("the bucket takes so long that the transactions of 
 	"back to its last checkpoint")
 
 func isOwnershipLost(err error) bool {
-	return errors.Is(err, remote.ErrFenced) || errors.Is(err, remote.ErrVanished) || errors.Is(err, blob.ErrLost)
+	return errors.Is(err, remote.ErrFenced) || errors.Is(err, remote.ErrVanished) || remote.IsInterrupted(err)
 }
 
 // decide sets isThrough. It waits for the background upload if it must.

@@ -119,7 +119,7 @@ func (b *Bucket) repeat(ctx context.Context, what string, r request) error {
 		if final, ok := errors.AsType[finalError](err); ok {
 			return final.error
 		}
-		if errors.Is(err, blob.ErrLost) {
+		if IsInterrupted(err) {
 			return err
 		}
 		if err == nil {

@@ -34,6 +34,8 @@ type Config struct {
 	// Read returns a segment of a checkpoint, from whichever host has it. Calls overlap.
 	Read  func(context.Context, *snapshot.Manifest, snapshot.Ref) ([]byte, error)
 	Hosts Hosts
+	// ReadsDatabase says that the input of the flow may go back with the store; see guard.go.
+	ReadsDatabase bool
 }
 
 // Claim makes a generation the owner of the bucket. Earlier writers commit nothing that the returned one does not see.
@@ -54,7 +56,7 @@ func (b *Bucket) Claim(ctx context.Context, cfg Config) (*Writer, error) {
 		return nil, fmt.Errorf("claim %s: generation %d: %w", b.url, rival.generation, ErrContended)
 	}
 	if isMissing := !slices.Contains(s.owners, owner); isMissing && b.IsFallible() {
-		return nil, b.lost()
+		return nil, b.interrupted(blob.ErrLost)
 	} else if isMissing {
 		return nil, operator.Permanent(fmt.Errorf("claim %s: a list does not show the object that was just written, "+
 			"so two runs could not see each other; use a store with consistent lists", b.url))
@@ -121,7 +123,7 @@ func (b *Bucket) checkOwner(own stamp, owners []stamp) error {
 	case slices.Contains(owners, own):
 		return nil
 	case b.IsFallible():
-		return b.lost()
+		return b.interrupted(blob.ErrLost)
 	}
 	return fmt.Errorf("write to %s: %w", b.url, ErrVanished)
 }
@@ -132,7 +134,7 @@ func (b *Bucket) fenced(by stamp) error {
 
 func (b *Bucket) newWriter(cfg Config, owner stamp, s *Survey) *Writer {
 	b.update(func() { b.isTrusted, b.owned, b.status.Checkpoint = true, owner.generation, s.newest.Number })
-	b.guard.begin(owner, s)
+	b.guard.begin(owner, s, cfg.ReadsDatabase)
 	w := &Writer{
 		bucket: b, cfg: cfg, owner: owner, found: s, index: index{}, known: map[string]bool{}, listed: time.Now(),
 		crew: newCrew(b, cfg.Hosts), kept: slices.DeleteFunc(s.kept(), func(k kept) bool { return !s.hasPacks(k) }),

@@ -25,6 +25,10 @@ import (
 // objects that are written, and that no later record or log entry has required yet. The condition is part of the write,
 // because a pooler may send any two requests to different servers. The owner object is always required. It has a unique
 // name, so the objects of another writer cannot stand in for lost ones.
+//
+// A store may have all writes although its database has lost the input of the next one, which is then repeated on the
+// new primary. So a flow that reads a database writes its state only to the server on which it has claimed the store.
+// After a change of that server it resumes from its last commit, which the WAL has behind all its input.
 
 // A Guard is a store whose writes keep that invariant between a claim and the end of its attempt. Other writes, and
 // those to stores that lose nothing, pass unchanged. Any goroutine may use it.
@@ -35,6 +39,8 @@ type Guard struct {
 	mu    sync.Mutex
 	owner stamp
 	tips  map[string]bool // nil while writes have no condition
+	// started identifies the only server that may get records and log entries. It is 0 for any.
+	started int64
 }
 
 // NewGuard returns a guard for all users of a store in one process. For nil it returns nil.
@@ -53,14 +59,17 @@ func guardOf(store blob.Store) *Guard {
 	return &Guard{Store: store, fallible: fallible}
 }
 
-// begin makes writes depend on an owner, and on the state that it has found.
-func (g *Guard) begin(owner stamp, found *Survey) {
+// begin makes writes depend on an owner, and on the state that it has found. Pins binds later state to that server.
+func (g *Guard) begin(owner stamp, found *Survey, pins bool) {
 	if g.fallible == nil {
 		return
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.owner, g.tips = owner, map[string]bool{}
+	g.owner, g.tips, g.started = owner, map[string]bool{}, 0
+	if pins {
+		g.started = found.Server.Started
+	}
 	if found.hasIntactHead() {
 		g.tips[found.newest.String()] = true
 	}
@@ -105,11 +114,18 @@ func (g *Guard) condition() (owner stamp, names []string) {
 	return g.owner, names
 }
 
-// write calls f with a store that has the condition, and returns that.
-func (g *Guard) write(f func(blob.Store) error) (required []string, err error) {
+// pinned returns the value of started.
+func (g *Guard) pinned() int64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.started
+}
+
+// write calls f with a store that has the condition, and returns that. Started is as in [blob.Fallible.Given].
+func (g *Guard) write(started int64, f func(blob.Store) error) (required []string, err error) {
 	_, required = g.condition()
 	for required != nil {
-		err = f(g.fallible.Given(required))
+		err = f(g.fallible.Given(required, started))
 		if !errors.Is(err, blob.ErrLost) {
 			return required, err
 		}
@@ -124,11 +140,15 @@ func (g *Guard) write(f func(blob.Store) error) (required []string, err error) {
 
 // Put implements [blob.Store].
 func (g *Guard) Put(ctx context.Context, name string, body io.ReaderAt, size int64) error {
-	required, err := g.write(func(s blob.Store) error { return s.Put(ctx, name, body, size) })
+	isState, started := strings.HasPrefix(name, logDir) || strings.HasPrefix(name, checkpointsDir), int64(0)
+	if isState || strings.HasPrefix(name, savepointsDir) {
+		started = g.pinned()
+	}
+	required, err := g.write(started, func(s blob.Store) error { return s.Put(ctx, name, body, size) })
 	if err != nil || required == nil {
 		return err
 	}
-	if !strings.HasPrefix(name, logDir) && !strings.HasPrefix(name, checkpointsDir) {
+	if !isState {
 		required = nil // this object may be deleted before a later one requires it
 	}
 	g.replace(required, name)
@@ -138,7 +158,7 @@ func (g *Guard) Put(ctx context.Context, name string, body io.ReaderAt, size int
 // Delete implements [blob.Store].
 func (g *Guard) Delete(ctx context.Context, names []string) error {
 	g.replace(names)
-	_, err := g.write(func(s blob.Store) error { return s.Delete(ctx, names) })
+	_, err := g.write(0, func(s blob.Store) error { return s.Delete(ctx, names) })
 	return err
 }
 
@@ -157,9 +177,12 @@ func (b *Bucket) CheckWrites(ctx context.Context) error {
 	return b.explainLoss(ctx, b.repeat(ctx, "look for the latest writes", check))
 }
 
-// explainLoss tells a store that has lost writes from one in which a later owner has deleted them. It returns other
-// errors unchanged.
+// explainLoss tells a store that has lost writes from one in which a later owner has deleted them. It returns
+// errors that no condition has caused unchanged.
 func (b *Bucket) explainLoss(ctx context.Context, err error) error {
+	if errors.Is(err, blob.ErrReplaced) {
+		return b.interrupted(blob.ErrReplaced)
+	}
 	if !errors.Is(err, blob.ErrLost) {
 		return err
 	}
@@ -171,10 +194,16 @@ func (b *Bucket) explainLoss(ctx context.Context, err error) error {
 	if rival, ok := rivalOf(own, owners); ok {
 		return b.fenced(rival)
 	}
-	return b.lost()
+	return b.interrupted(blob.ErrLost)
 }
 
-// lost returns the error for lost writes. The next attempt begins with what is left, so it counts as an outage.
-func (b *Bucket) lost() error {
-	return operator.Unavailable(fmt.Errorf("write to %s: %w", b.url, blob.ErrLost))
+// interrupted returns the error for a failed condition. The next attempt begins with what the store has, so it counts
+// as an outage.
+func (b *Bucket) interrupted(cause error) error {
+	return operator.Unavailable(fmt.Errorf("write to %s: %w", b.url, cause))
+}
+
+// IsInterrupted reports whether a write has failed for a condition of its [Guard].
+func IsInterrupted(err error) bool {
+	return errors.Is(err, blob.ErrLost) || errors.Is(err, blob.ErrReplaced)
 }

@@ -94,16 +94,17 @@ func (s *Survey) outdates(l Local) bool {
 	return !isSame(s.head.info(), local)
 }
 
-// overrules reports whether a store that has gone back takes the place of later local state.
+// overrules reports whether a store that may go back takes the place of later local state.
 //
-// If sources and sinks are in the same database, the store is the only state that fits them. The later state has rows
-// that the database has lost. A state directory prevails only if it is complete without the store's log.
+// If sources and sinks are in the same database, the store is the only state that fits them. The later state may have
+// rows that the database has lost. Unless the store has lost it, too, no sink has committed it. A state directory
+// prevails only if it is complete without the store's log.
 func (s *Survey) overrules(l Local) bool {
-	if len(s.openDoubts()) == 0 || l.Latest == nil || l.Latest.Bucket != s.url || l.IsFixed || s.damage != nil {
+	if !s.isFallible || l.Latest == nil || l.Latest.Bucket != s.url || l.IsFixed || s.damage != nil {
 		return false
 	}
 	if s.head == nil {
-		return l.IsCache
+		return l.IsCache && len(s.openDoubts()) > 0
 	}
 	return !s.head.Behind && !isSame(s.head.info(), l.Latest.Info) && (l.IsCache || l.Latest.HasLogInBucket())
 }

@@ -18,12 +18,13 @@ type Survey struct {
 	// Server has the store, if that is a [blob.Fallible].
 	Server operator.Primary
 
-	url     string
-	doubts  []doubt
-	owners  []stamp
-	records []version // oldest first
-	packs   packList
-	entries []entryName // oldest first; only a claim lists them
+	url        string
+	doubts     []doubt
+	isFallible bool
+	owners     []stamp
+	records    []version // oldest first
+	packs      packList
+	entries    []entryName // oldest first; only a claim lists them
 
 	newest version // of the head; zero if there is none
 	head   *record // the newest in checkpoints/ that can be read, nil for none
@@ -55,7 +56,7 @@ func (b *Bucket) Survey(ctx context.Context) (s *Survey, err error) {
 }
 
 func (b *Bucket) survey(ctx context.Context) (s *Survey, err error) {
-	s = &Survey{url: b.url}
+	s = &Survey{url: b.url, isFallible: b.IsFallible()}
 	if s.owners, err = b.listOwners(ctx); err != nil {
 		return nil, err
 	}

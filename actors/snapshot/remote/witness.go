@@ -118,11 +118,14 @@ func (x *Witness) Resolve(ctx context.Context) error {
 	return x.bucket.delete(ctx, x.found)
 }
 
-// Update records the present timeline. Its error wraps [blob.ErrLost] if the store has lost writes.
+// Update records the present timeline. If its error [IsInterrupted], the writer cannot go on.
 func (x *Witness) Update(ctx context.Context) error {
 	server, err := x.bucket.describeServer(ctx)
 	if err != nil {
 		return err
+	}
+	if pinned := x.bucket.guard.pinned(); pinned != 0 && pinned != server.Started {
+		return x.bucket.interrupted(blob.ErrReplaced)
 	}
 	name := doubt{x.generation, timelineOf(server)}.String()
 	if server.IsSynchronous || x.isSilent {

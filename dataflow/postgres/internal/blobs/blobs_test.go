@@ -66,14 +66,21 @@ func TestWritesRequireObjects(t *testing.T) {
 			t.Errorf("got the error %v, want ErrLost", err)
 		}
 	}
-	wantLost(put(t, s.Given([]string{"a"}), nil)) // there is no table yet
-	if err := errors.Join(put(t, s, large), s.Given([]string{"a"}).Delete(t.Context(), nil)); err != nil {
+	wantLost(put(t, s.Given([]string{"a"}, 0), nil)) // there is no table yet
+	if err := errors.Join(put(t, s, large), s.Given([]string{"a"}, 0).Delete(t.Context(), nil)); err != nil {
 		t.Fatal(err)
 	}
-	lacking := s.Given([]string{"a", "b"})
+	lacking := s.Given([]string{"a", "b"}, 0)
 	wantLost(put(t, lacking, nil))
 	wantLost(lacking.Delete(t.Context(), []string{"a"}))
 	wantLost(lacking.Delete(t.Context(), nil))
+	server, err := s.Server(t.Context())
+	if err = errors.Join(err, put(t, s.Given([]string{"a"}, server.Started), large)); err != nil {
+		t.Fatal(err)
+	}
+	if err := put(t, s.Given([]string{"a"}, server.Started-1), nil); !errors.Is(err, blob.ErrReplaced) {
+		t.Errorf("got the error %v, want ErrReplaced", err)
+	}
 	if got := db.Value("SELECT sum(length(data)) FROM flyball_blobs"); got != "3145728" {
 		t.Errorf("the refused writes have left %s bytes", got)
 	}

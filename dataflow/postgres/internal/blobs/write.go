@@ -16,19 +16,22 @@ import (
 type view struct {
 	*Store
 	required [][]byte
+	started  int64
 }
 
 // Given implements [blob.Fallible].
-func (s *Store) Given(names []string) blob.Store { return view{s, keysOf(names)} }
+func (s *Store) Given(names []string, started int64) blob.Store {
+	return view{s, keysOf(names), started}
+}
 
 // Put implements [blob.Store].
 func (s *Store) Put(ctx context.Context, name string, body io.ReaderAt, size int64) error {
-	return s.Given(nil).Put(ctx, name, body, size)
+	return s.Given(nil, 0).Put(ctx, name, body, size)
 }
 
 // Delete implements [blob.Store].
 func (s *Store) Delete(ctx context.Context, names []string) error {
-	return s.Given(nil).Delete(ctx, names)
+	return s.Given(nil, 0).Delete(ctx, names)
 }
 
 func keysOf(names []string) [][]byte {
@@ -43,27 +46,34 @@ func keysOf(names []string) [][]byte {
 const durably = "SELECT set_config('synchronous_commit', 'on', true) " +
 	"WHERE current_setting('synchronous_commit') = 'off'"
 
-// require fails with missingObject unless the prefix $1 has all objects in $2. An error, unlike a result, undoes the
-// rest of the transaction without a further round trip.
-const require = `SELECT 1 / (count(*) = cardinality($2::bytea[]))::int /* flyball: has the store its latest writes? */
+// require fails unless the prefix $1 has all objects in $2, and the server has the start $3, or that is 0. An error,
+// unlike a result, undoes the rest of the transaction without a further round trip.
+const require = `/* flyball: has the store its latest writes, and its server? */
+SELECT 1 / (count(*) = cardinality($2::bytea[]))::int, ln(($3::int8 IN (0, ` + client.StartedSQL + `))::int)
 FROM flyball_blobs WHERE prefix = $1 AND name = ANY($2) AND part = 0`
 
-// missingObject is the code of a division by zero.
-const missingObject = "22012"
+// The codes with which require fails.
+const (
+	missingObject = "22012" // a division by zero
+	otherServer   = "2201E" // the logarithm of zero
+)
 
 // queueStart queues the first statements of a write.
 func (v view) queueStart(b *pgx.Batch) {
 	b.Queue(durably)
 	if len(v.required) > 0 {
-		b.Queue(require, v.prefix, v.required)
+		b.Queue(require, v.prefix, v.required, v.started)
 	}
 }
 
 // transact calls f for a write that has a condition. Without the tables, the required objects are missing, too.
 func (v view) transact(ctx context.Context, f func(*pgx.Conn) error) error {
 	err := v.pool.use(ctx, f)
-	if isMissingTable(err) || catalog.SQLState(err) == missingObject {
+	switch catalog.SQLState(err) {
+	case undefinedTable, missingObject:
 		return blob.ErrLost
+	case otherServer:
+		return blob.ErrReplaced
 	}
 	return v.explain(err)
 }

@@ -93,7 +93,7 @@ func (p *pair) interruptCommit(table string) {
 	_, err := p.Connect().Exec(p.t.Context(), "BEGIN; LOCK "+table)
 	must(p.t, err)
 	p.addEvent(lostCustomer)
-	p.await("SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND application_name ~ 'commit'")
+	p.await("SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event_type = 'Lock'")
 }
 
 func (p *pair) inDirectory() actors.Config {
@@ -173,16 +173,34 @@ func TestInterruptedCommitOfTable(t *testing.T) {
 	p.wantNothingLostShown()
 }
 
+// The store has all earlier writes. If the failover interrupts the next one, only the server's identity tells.
 func TestInterruptedCommitWithStateInDatabase(t *testing.T) {
-	p := newPair(t)
-	j := start(t, p.inDatabase(), p.count(postgres.AutoReread()))
-	p.awaitCounts(j)
-	p.lag()
-	p.interruptCommit("copies")
-	p.failOver()
-	p.addEvent(2)
-	p.awaitCounts(j)
-	p.wantNothingLostShown()
+	t.Parallel()
+	for name, c := range map[string]struct {
+		lock string
+		gap  time.Duration
+	}{
+		"sink": {"copies", time.Millisecond}, "log": {"flyball_blobs IN SHARE MODE", time.Millisecond},
+		"checkpoint": {"flyball_blobs IN SHARE MODE", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPair(t)
+			cfg := p.inDatabase()
+			if cfg.CommitGap = c.gap; c.gap == 0 {
+				cfg.CheckpointInterval, cfg.SkipUnchanged = 100*time.Millisecond, true
+			}
+			j := start(t, cfg, p.count(postgres.AutoReread()))
+			p.awaitCounts(j)
+			p.addEvent(3) // it begins the log
+			p.awaitCounts(j)
+			p.lag()
+			p.interruptCommit(c.lock)
+			p.failOver()
+			p.addEvent(2)
+			p.awaitCounts(j)
+			p.wantNothingLostShown()
+		})
+	}
 }
 
 // The job is idle when the failover takes its last commit.
