@@ -8,7 +8,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory --warn-undefined-variables
 # CONNECTORS are the modules whose tests use servers, the slowest first. Enter a new connector here and in go.work.
 CONNECTORS := dataflow/kafka dataflow/postgres dataflow/objects cluster/cmd/flyball-transfer examples/orders \
 	dataflow/parquet test/lake examples/regions examples/service dataflow/registry dataflow/aws test/queues \
-	dataflow/brokers dataflow/nats test/databases examples/sensors
+	dataflow/brokers dataflow/nats test/databases examples/sensors test/failover
 
 # SQL are more such modules. Their tests start hundreds of flows, so only `make stress NAME=sql` has the race detector.
 SQL := dataflow/sql cluster/cmd/flyball-sql
@@ -250,6 +250,11 @@ stress/bucket: ## On real stores and Kafka, kill a process N (30) times and a cl
 stress/postgres: ## Copy pgbench through N (100) kills, moves, restarts and promotions, and a transaction of 10 M rows
 	go test -C dataflow/postgres -count=1 -timeout 0 -v -parallel 1 -run 'TestPgbench|TestLargeTransaction' \
 		./internal/judge -long -faults=$(or $(N),100) -seed=$(SEED) -rows=10000000 $(FLAGS)
+
+stress/failover: ## Put keep, examples/service and other flows through N (60) drawn failovers of PostgreSQL; needs PgBouncer
+	programs=$$(test/servers/postgres.sh programs "$(SERVERS)/postgres"); POSTGRES_PROGRAMS="$$programs" \
+		go test -C test/failover -count=1 -timeout 0 -v -parallel 4 -run TestSeeds . \
+		-seeds=$(or $(N),60) -from=$(SEED) $(FLAGS)
 
 stress/month: ## Play N (1) months of migrations, releases and accidents on PostgreSQL, with their days in drawn order
 	go test -C dataflow/postgres -count=1 -timeout 0 -v -parallel 2 ./internal/month -long \

@@ -157,6 +157,22 @@ paths.pooled := $(paths.oldest)
 deep/pooled:
 	$(WITH_SERVERS) $(PART) 'go test -C dataflow/postgres $(TEST) ./internal/sinktest ./internal/blobs -pooled'
 
+PARTS += failover
+about.failover := Play 40 new seeds of failovers of PostgreSQL
+paths.failover := actors/restore actors/snapshot/remote cluster/cmd/flyball-sql/internal/keep dataflow/postgres \
+	examples/service test/failover test/kit/pgserver
+deep/failover:
+	$(MAKE) stress/failover N=40 SEED=$(NEW_SEED) FLAGS=
+
+PARTS += patroni
+about.patroni := Take keep and examples/service through five failovers of Patroni; needs HAProxy
+paths.patroni := $(paths.failover) test/servers/patroni.sh
+deep/patroni:
+	programs=$$(test/servers/postgres.sh programs "$(SERVERS)/postgres"); \
+		patroni=$$(test/servers/patroni.sh "$(SERVERS)/patroni"); \
+		POSTGRES_PROGRAMS=$$programs PATRONI_PROGRAMS=$$patroni \
+		$(PART) 'go test -C test/failover $(SLOW) -run TestPatroni . -patroni'
+
 # More cases.
 
 # all_cases runs the tagged and untagged tests of some packages with -long.

@@ -78,6 +78,7 @@ type Server struct {
 
 	t       testing.TB
 	process *exec.Cmd // nil while it is stopped
+	frozen  []int     // IDs of processes
 }
 
 // Start starts a new server. Settings are lines of postgresql.conf, such as "wal_level = replica".
@@ -179,14 +180,48 @@ func (s *Server) Start() {
 func (s *Server) Stop() { s.end(syscall.SIGINT) }
 
 // Crash ends the server without a shutdown. The next start recovers from the WAL.
-func (s *Server) Crash() { s.end(syscall.SIGQUIT) }
+func (s *Server) Crash() {
+	for _, pid := range s.frozen { // they must do nothing more when they are resumed
+		syscall.Kill(pid, syscall.SIGQUIT)
+	}
+	s.end(syscall.SIGQUIT)
+}
 
 func (s *Server) end(signal syscall.Signal) {
 	if s.process != nil {
 		s.process.Process.Signal(signal)
+		s.Thaw()
 		s.process.Wait()
 		s.process = nil
 	}
+}
+
+// Freeze suspends all processes of the server. Open connections neither answer nor close, and new ones hang.
+func (s *Server) Freeze() {
+	s.t.Helper()
+	pid := s.process.Process.Pid
+	s.FreezeProcess(pid)
+	children := output(s.t, exec.Command("ps", "-o", "pid=", "--ppid", strconv.Itoa(pid))) // each has its own group
+	for field := range strings.FieldsSeq(children) {
+		if child, err := strconv.Atoi(field); err == nil {
+			s.FreezeProcess(child)
+		}
+	}
+}
+
+// FreezeProcess suspends one process of the server, such as a sender of WAL.
+func (s *Server) FreezeProcess(pid int) {
+	if syscall.Kill(pid, syscall.SIGSTOP) == nil { // a session may just have ended
+		s.frozen = append(s.frozen, pid)
+	}
+}
+
+// Thaw resumes the suspended processes.
+func (s *Server) Thaw() {
+	for _, pid := range s.frozen {
+		syscall.Kill(pid, syscall.SIGCONT)
+	}
+	s.frozen = nil
 }
 
 // Standby starts a server that follows s through a physical slot with the given name.
@@ -206,9 +241,12 @@ func (s *Server) Promote() { s.run("pg_ctl", "promote", "-w", "-t", "120", "-D",
 func (s *Server) Backup() *Server { return s.copy() }
 
 // Volume returns a stopped server with a copy of the files of s, which must be stopped. Unlike a backup it has the slots.
-func (s *Server) Volume() *Server {
-	c := newServer(s.t)
-	output(s.t, exec.Command("cp", "-a", s.Dir+"/.", c.Dir))
+func (s *Server) Volume() *Server { return s.VolumeFor(s.t) }
+
+// VolumeFor is like [Server.Volume], but the copy belongs to another test. It is much faster than [Start].
+func (s *Server) VolumeFor(t testing.TB) *Server {
+	c := newServer(t)
+	output(t, exec.Command("cp", "-a", s.Dir+"/.", c.Dir))
 	return c
 }
 
