@@ -28,7 +28,8 @@
 // by what that remedy says:
 //
 //   - -allow-repeats lets appended rows repeat, but none of an event that is written after output is back.
-//   - -allow-gaps lets the targets keep lost events, and miss those that they did not have before output was back.
+//   - -allow-gaps lets the targets keep lost events, and miss those that they did not have before output was back. That
+//     does not hold for a flow that only keeps tables, nor if the message says that all tables are read again.
 //   - A recount may show a part of the events until it ends.
 //
 // A target on another server may have got changes that the failover then lost, unless synchronized_standby_slots has

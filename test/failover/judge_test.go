@@ -83,7 +83,7 @@ func (j *judge) checkEnd(writes []write, target int) error {
 
 // allow notes what a remedy allows.
 func (j *judge) allow(r remedy) {
-	if r.has("-allow-gaps") && !j.gaps {
+	if r.has("-allow-gaps") && !r.rereads && !j.gaps {
 		j.gaps, j.had = true, []map[int]int{j.latest[totals].counts(), j.latest[appended].counts()}
 	}
 	j.repeats = j.repeats || r.has("-allow-repeats")

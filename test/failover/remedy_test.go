@@ -11,18 +11,19 @@ import (
 // A remedy is what an error tells a person to do.
 type remedy struct {
 	flags   []string // for the next start
+	rereads bool     // the message says that the flags read all tables again, which leaves no gap
 	recount string   // a statement; the job then needs a new state, and empty targets where it appends
 }
 
 var (
-	flagsPattern   = regexp.MustCompile(`-from \d+( -allow-(gaps|repeats))*|-reread all`)
+	flagsPattern   = regexp.MustCompile(`(all tables again, start with )?(-from \d+( -allow-\w+)*|-reread all)`)
 	recountPattern = regexp.MustCompile(`SELECT pg_drop_replication_slot\(.*?DROP PUBLICATION IF EXISTS \w+`)
 )
 
 // remediesIn returns the remedies that a message offers.
 func remediesIn(message string) (offered []remedy) {
-	for _, flags := range flagsPattern.FindAllString(message, -1) {
-		offered = append(offered, remedy{flags: strings.Fields(flags)})
+	for _, m := range flagsPattern.FindAllStringSubmatch(message, -1) {
+		offered = append(offered, remedy{flags: strings.Fields(m[2]), rereads: m[1] != ""})
 	}
 	if statement := recountPattern.FindString(message); statement != "" {
 		offered = append(offered, remedy{recount: statement})

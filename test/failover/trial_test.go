@@ -271,6 +271,7 @@ func (r *trial) apply(message string, x remedy) {
 	r.followed, r.ends = append(r.followed, x), 0
 	r.job.killAll()
 	r.look()
+	x.rereads = x.rereads || r.job.readsRows // tables must always converge
 	r.judge.allow(x)
 	if x.recount != "" {
 		r.await("the end of the job's sessions", func() bool {
