@@ -22,8 +22,8 @@ var (
 	from  = flag.Int("from", 1, "the first of those seeds")
 )
 
-// gateSeeds have each subject, and each option of a story.
-var gateSeeds = []int{1, 2, 3, 4, 5, 6, 7, 8}
+// gateSeeds have each subject, each kind of standby and slot, and each route.
+var gateSeeds = []int{7, 16, 19, 27, 34, 36, 53, 57, 62}
 
 func TestSeeds(t *testing.T) {
 	long.Gate(t)
