@@ -182,9 +182,10 @@ func (p *pair) awaitSlot(r *trial) {
 
 // holdBack keeps the last writes from the next primary, together with what the job makes of them.
 func (p *pair) holdBack(r *trial) {
-	// The job's commit of one earlier write is lost, too. Nothing else is with synchronized_standby_slots.
+	// A pause of the leader loses its commit of earlier writes, even with synchronized_standby_slots. With a
+	// synchronous standby that commit would hang, and keep the job from the write that is never committed.
 	leader := r.job.running[0]
-	if !p.readsHooks {
+	if !p.readsHooks && (p.standby != "sync" || p.slots == "synchronized") {
 		leader.signal(syscall.SIGSTOP)
 		p.awaitWrites(r, 2)
 	}
