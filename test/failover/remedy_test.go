@@ -16,7 +16,7 @@ type remedy struct {
 }
 
 var (
-	flagsPattern   = regexp.MustCompile(`(all tables again, start with )?(-from \d+( -allow-\w+)*|-reread all)`)
+	flagsPattern   = regexp.MustCompile(`(all tables must be read again; [^;]*?)?(-from \d+( -allow-\w+)*|-reread all)`)
 	recountPattern = regexp.MustCompile(`SELECT pg_drop_replication_slot\(.*?DROP PUBLICATION IF EXISTS \w+`)
 )
 
