@@ -23,7 +23,7 @@ var (
 )
 
 // gateSeeds have each subject, each kind of standby and slot, and each route.
-var gateSeeds = []int{7, 16, 19, 27, 34, 36, 53, 57, 62}
+var gateSeeds = []int{7, 16, 19, 27, 34, 36, 49, 53, 57, 62}
 
 func TestSeeds(t *testing.T) {
 	long.Gate(t)
