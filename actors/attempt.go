@@ -55,7 +55,7 @@ func newAttempt(j *Job, order message.Deploy, p *plan.Plan) *attempt {
 	a.current.Store(&order.Hosts)
 	a.ctx, a.cancel = context.WithCancel(context.Background())
 	a.restarting, a.requestRestart = context.WithCancel(context.Background())
-	a.checkpoints = checkpoints{attempt: a, copying: make(chan struct{}, 1)}
+	a.checkpoints = checkpoints{attempt: a, past: pastOf(&order), copying: make(chan struct{}, 1)}
 	a.checkpoints.uploads = j.bucket.NewUploader(bucket.Attempt{
 		Ctx: a.ctx, Generation: order.Generation, Began: a.began, Go: a.goroutines.Go,
 		NotifySources: a.checkpoints.notifySources,

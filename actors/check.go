@@ -39,10 +39,14 @@ type prospect struct {
 
 	server      operator.Primary // that has the bucket, or zero
 	hasGoneBack bool             // that server may have lost commits after the manifest
+
+	listed []*snapshot.Manifest // the checkpoints, if another process has the store
+	// locate is nil unless there are other hosts to ask.
+	locate func(context.Context, *snapshot.Manifest) (location, error)
 }
 
 // foresee returns the state that a start would find after a download. The store is nil if the state directory does not
-// exist. From is the checkpoint that the user has named, or 0.
+// exist. From is the checkpoint that the user has named, or 0. For a commit the caller needs [prospect.advance], too.
 func foresee(store *snapshot.Store, b remote.Preview, from uint64) (p prospect, err error) {
 	p = prospect{manifest: b.Manifest, store: store, state: b.StateID, generation: b.Generation + 1}
 	p.server, p.hasGoneBack = b.Server, b.HasGoneBack
@@ -54,7 +58,7 @@ func foresee(store *snapshot.Store, b remote.Preview, from uint64) (p prospect, 
 		p.kept, p.lacksFiles = b.Kept, true
 	}
 	if store != nil && !b.Downloads {
-		p.manifest, p.damage, err = findCheckpoint(store, from, nil)
+		p.manifest, p.damage, err = findCheckpoint(store, store.BaseOf(from), nil)
 		if skipsLog(store, p.manifest, from) {
 			p.kept = p.manifest.WithCommits(p.kept, store.NextCheckpoint()-1)
 		}
@@ -102,7 +106,14 @@ type verdict struct {
 }
 
 // check checks a start from the state, with a layout.
-func (p *prospect) check(ctx context.Context, l *layout, cfg Config, t operator.Trial) (v verdict) {
+func (p *prospect) check(ctx context.Context, l *layout, cfg Config, t operator.Trial) verdict {
+	v := p.checkOnly(ctx, l, cfg, t)
+	v.addWayBack(ctx, p, l, cfg, t)
+	return v
+}
+
+// checkOnly is check without the search for remedies.
+func (p *prospect) checkOnly(ctx context.Context, l *layout, cfg Config, t operator.Trial) (v verdict) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	g := l.plan.Graph
@@ -196,6 +207,8 @@ func (j *Job) checkUnclaimed(stop context.Context, order *message.Deploy, l *lay
 	}
 	if err == nil && j.from() == 0 { // a remedy may name the last commit
 		_ = p.addBucketLog(stop, j.cfg.Bucket, j.cfg.Logger) // the fold reports damage
+	} else if err == nil {
+		err = p.advance(stop, j.cfg, j.from())
 	}
 	if err != nil && epoch != nil || hasSharedLog(p.manifest) { // other hosts may make up for it, or have later commits
 		return nil
@@ -221,6 +234,9 @@ func (j *Job) check(stop context.Context, order *message.Deploy, l *layout, p pr
 	t.IsStart, t.Consent = true, consentOf(j)
 	// That the start goes back may show only after the claim. Then all connectors must answer again, for one remedy.
 	t.IsRepeated = j.isChecked && !p.isRewound()
+	if len(l.hosts) > 1 || j.cfg.Epoch != nil {
+		p.locate = j.locate
+	}
 	v := p.check(ctx, l, j.cfg, t)
 	switch err := v.err(); {
 	case err != nil && ctx.Err() != nil:

@@ -24,7 +24,8 @@ type checkpoints struct {
 	uploads   *bucket.Uploader  // nil without a bucket
 	saved     setting           // of the latest save
 	log       *commits.Writer
-	isLogCut  bool // no host has a commit log
+	isLogCut  bool          // no host has a commit log
+	past      snapshot.Past // of the latest durable checkpoint
 
 	savepointsShared bool     // all hosts have the manifests of the savepoints
 	scattered        []uint64 // savepoints of which only replicas have a part
@@ -56,6 +57,7 @@ func (c *checkpoints) save(m *snapshot.Manifest, isAwaited bool) error {
 	if err := c.prepareLog(m); err != nil {
 		return err
 	}
+	c.setPast(m)
 	if err := c.uploads.Prepare(m, isAwaited, c.ownStores); err != nil {
 		return err
 	}
@@ -70,6 +72,7 @@ func (c *checkpoints) save(m *snapshot.Manifest, isAwaited bool) error {
 		return err
 	}
 	c.latest.Store(m.ID)
+	c.past = m.Past
 	c.cutLog(m)
 	return c.uploads.Publish(m)
 }

@@ -126,6 +126,9 @@ type logRecovery struct {
 // findRestorable is [Job.findRestorable] for the last commit.
 func (r logRecovery) findRestorable(ctx context.Context, from uint64) (*snapshot.Manifest, error) {
 	j := r.job
+	if err := r.foldUpTo(ctx, from); err != nil {
+		return nil, err
+	}
 	base, err := j.findRestorable(ctx, from)
 	if err != nil || from != 0 || !hasSharedLog(base) {
 		return base, err
@@ -133,13 +136,7 @@ func (r logRecovery) findRestorable(ctx context.Context, from uint64) (*snapshot
 	if j.cfg.Epoch == nil && base.ID < newestOf(numbersOf(j.host.Store)) { // a damaged checkpoint has cut its log
 		return base, nil
 	}
-	recovery := commits.Recovery{
-		Ask: j.host.AskEach, Hosts: j.Hosts(), Generation: r.generation, Base: base, Replicated: map[string]string{},
-	}
-	for store, names := range j.located.replicas {
-		recovery.Replicated[store] = names[0]
-	}
-	m, err := recovery.Fold(ctx)
+	m, err := r.ofSharedLog(base).Fold(ctx)
 	if err != nil || m == nil {
 		return base, err
 	}
@@ -147,6 +144,18 @@ func (r logRecovery) findRestorable(ctx context.Context, from uint64) (*snapshot
 		return nil, fmt.Errorf("save the commits after checkpoint %d: %w", base.ID, err)
 	}
 	return j.findRestorable(ctx, m.ID)
+}
+
+// ofSharedLog returns the recovery of the log of a checkpoint that the job has just located.
+func (r logRecovery) ofSharedLog(base *snapshot.Manifest) *commits.Recovery {
+	j := r.job
+	recovery := &commits.Recovery{
+		Ask: j.host.AskEach, Hosts: j.Hosts(), Generation: r.generation, Base: base, Replicated: map[string]string{},
+	}
+	for store, names := range j.located.replicas {
+		recovery.Replicated[store] = names[0]
+	}
+	return recovery
 }
 
 // foldBucket folds the log that the latest checkpoint has in the bucket, after the claim. It reports whether the user
@@ -173,6 +182,19 @@ func (r logRecovery) foldBucket(ctx context.Context) (skipped bool, err error) {
 // save makes a fold durable, in the order of any checkpoint.
 func (r logRecovery) save(ctx context.Context, m *snapshot.Manifest) error {
 	j := r.job
+	if err := r.share(ctx, m); err != nil {
+		return err
+	}
+	if err := j.confirmRestored(ctx, m, j.Hosts()); err != nil {
+		return err
+	}
+	_, err := j.host.AskEach(ctx, j.Hosts(), func(string) any { return message.CutLog{Checkpoint: m.Info} })
+	return err
+}
+
+// share saves the manifest of a fold on all hosts.
+func (r logRecovery) share(ctx context.Context, m *snapshot.Manifest) error {
+	j := r.job
 	if others := j.otherHosts(); len(others) > 0 { // one of them may be new
 		if _, err := sendSavepoints(ctx, j, r.generation, others); err != nil {
 			return err
@@ -182,14 +204,7 @@ func (r logRecovery) save(ctx context.Context, m *snapshot.Manifest) error {
 	if _, err := j.host.AskEach(ctx, j.otherHosts(), save); err != nil {
 		return err
 	}
-	if err := j.host.Store.Replace(r.generation, m); err != nil {
-		return err
-	}
-	if err := j.confirmRestored(ctx, m, j.Hosts()); err != nil {
-		return err
-	}
-	_, err := j.host.AskEach(ctx, j.Hosts(), func(string) any { return message.CutLog{Checkpoint: m.Info} })
-	return err
+	return j.host.Store.Replace(r.generation, m)
 }
 
 // foldAtEnd folds the log of a job in a cluster whose last attempt has failed or was canceled. Exports and earlier

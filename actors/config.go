@@ -42,9 +42,9 @@ type Config struct {
 	// TolerateFailures is the number of checkpoints that may fail in a row before the attempt fails. Default 2;
 	// below zero none.
 	TolerateFailures int
-	// Retain is the number of complete checkpoints to keep. Default 3.
+	// Retain is the number of complete checkpoints to keep, besides those that sinks need for a return. Default 3.
 	Retain int
-	// From is the checkpoint or savepoint to restore, 0 for the latest one.
+	// From is the checkpoint, savepoint or kept commit to restore, 0 for the latest one.
 	From uint64
 	// FromLabel, if set, makes From act once for each label.
 	FromLabel string

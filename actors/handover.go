@@ -199,6 +199,7 @@ func (a *attempt) continueLeader(t *takenAttempt) (err error) {
 		return err
 	}
 	a.job.tuning.load(latest, true)
+	a.checkpoints.past = latest.Past
 	a.checkpoints.uploads.ContinueFrom(latest)
 	cfg := a.leaderConfig(0, false)
 	cfg.Deploy.Restored = latest

@@ -21,6 +21,14 @@ type location struct {
 	replicas map[string][]string // the hosts with a whole replica, if the owner does not take part
 }
 
+// ownsAll reports whether the hosts have some state directories themselves.
+func (at location) ownsAll(stores []string) bool {
+	return !slices.ContainsFunc(stores, func(store string) bool {
+		_, isKnown := at.hosts[store]
+		return !isKnown || at.replicas[store] != nil
+	})
+}
+
 // addOwner enters a host as the owner of a state directory, unless another host has one of the same identity.
 func addOwner(owners map[string]string, store, name string) error {
 	if first, ok := owners[store]; ok && first != name {

@@ -132,6 +132,8 @@ func (r *Resumption) findState(ctx context.Context, g *plan.Graph, cfg Config) (
 		p, err := stateInUse(g, cfg)
 		if err == nil && cfg.From == 0 {
 			_ = p.addBucketLog(ctx, cfg.Bucket, cfg.Logger) // the process that has the directory needs no log
+		} else if err == nil {
+			err = p.advance(ctx, cfg, cfg.From)
 		}
 		return p, err
 	}
@@ -150,6 +152,8 @@ func (r *Resumption) findState(ctx context.Context, g *plan.Graph, cfg Config) (
 	p.isOwned = cfg.Bucket == nil
 	if err == nil && cfg.From == 0 {
 		err = p.addBucketLog(ctx, cfg.Bucket, cfg.Logger)
+	} else if err == nil {
+		err = p.advance(ctx, cfg, cfg.From)
 	}
 	return p, err
 }
@@ -174,15 +178,19 @@ func stateInUse(g *plan.Graph, cfg Config) (p prospect, err error) {
 		return p, fmt.Errorf("read state directory %s: it holds the state of flow %q, not of %q; name another "+
 			"directory", cfg.Dir, owner.Flow, g.Flow)
 	}
-	p.state = owner.ID
+	p.state, p.listed = owner.ID, all
 	for _, m := range all {
-		p.kept, p.generation = append(p.kept, m.ID), m.Generation+1
-		if cfg.From == 0 || cfg.From == m.ID {
-			p.manifest = m
-		}
+		p.kept, p.generation, p.manifest = append(p.kept, m.ID), m.Generation+1, m
 	}
-	if cfg.From != 0 && !slices.Contains(p.kept, cfg.From) {
-		return p, fmt.Errorf("load checkpoint %d: %w", cfg.From, snapshot.ErrNotFound)
+	if cfg.From != 0 {
+		i := slices.Index(p.kept, cfg.From)
+		if i < 0 {
+			i = slices.Index(p.kept, p.manifest.BaseOf(cfg.From))
+		}
+		if i < 0 {
+			return p, fmt.Errorf("load checkpoint %d: %w", cfg.From, snapshot.ErrNotFound)
+		}
+		p.manifest = all[i]
 	}
 	if m := p.manifest; m != nil && m.Excerpt != nil {
 		return p, snapshot.Damage{Checkpoint: m.ID, Path: cfg.Dir, Err: snapshot.ErrExcerpt}

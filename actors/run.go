@@ -121,7 +121,8 @@ func (j *Job) runAttempt(ctx context.Context, number int, isSaved bool) lead.Out
 		kind := message.KindOf(err, message.State)
 		// If a service does not answer now, it will be back: its address was right when the checkpoint was taken.
 		retriable := kind == message.Unavailable && order.Restored != nil || errors.Is(err, remote.ErrContended) ||
-			errors.Is(err, errUnread) || errors.Is(err, remote.ErrInterrupted) || remote.IsInterrupted(err)
+			errors.Is(err, errUnread) || errors.Is(err, remote.ErrInterrupted) || remote.IsInterrupted(err) ||
+			errors.As(err, new(*operator.LostOutput)) && !operator.IsPermanent(err) // the next check has the remedies
 		if j.ignoresFrom && !j.started && !retriable {
 			err = j.cfg.explainSpent(err)
 		}

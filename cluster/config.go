@@ -46,7 +46,7 @@ type Config struct {
 	Timeout time.Duration
 	// StopTimeout is the time for the final checkpoint. Default 20 s.
 	StopTimeout time.Duration
-	// Retain is the number of checkpoints to keep. Default 3.
+	// Retain is the least number of checkpoints to keep. Default 3.
 	Retain int
 
 	// Latency, Recovery, Memory and Disk are goals, as in [dataflow.Goals]. Default the flow's goals. Memory is for
@@ -56,8 +56,8 @@ type Config struct {
 	// SpillDir is the directory for the state that does not fit into Memory. Default State.
 	SpillDir string
 
-	// From is the checkpoint or savepoint to start from. Default the latest. Without FromLabel or Standby each start
-	// goes back.
+	// From is the checkpoint or savepoint to start from, or a commit that an error has named. Default the latest.
+	// Without FromLabel or Standby each start goes back.
 	From uint64
 	// FromLabel, such as "undo release 42", makes From act once for each label, in any number of replicas. With
 	// Standby its default follows from From.

@@ -101,6 +101,12 @@ func OutputsUpTo(g *plan.Graph, m *snapshot.Manifest) (outputs []snapshot.Previo
 	return outputs
 }
 
+// PreviousOutput returns [operator.Output.Previous] of a step in a checkpoint.
+func PreviousOutput(m *snapshot.Manifest, step string) uint64 {
+	checkpoint, _ := previousOutput(m, step)
+	return checkpoint
+}
+
 func previousOutput(m *snapshot.Manifest, step string) (checkpoint uint64, ok bool) {
 	if m != nil {
 		for _, o := range m.PreviousOutputs {

@@ -25,12 +25,13 @@ var compactPoint = failpoint.New("snapshot.compact")
 // and, while more than half of the space is dead, moves the live segments out of the volumes that have the fewest.
 //
 // Collect may run concurrently with writers and Publish. It never frees a segment of a checkpoint that is retained or
-// being written. The checkpoints in spare stay, however old they are.
+// being written. The checkpoints in spare stay, however old they are, and so do intact ones in the latest [Past].
 func (s *Store) Collect(ctx context.Context, spare ...uint64) error {
 	all := slices.DeleteFunc(s.List(), func(e Info) bool { return e.Kind != Checkpoint })
-	kept := all[max(0, len(all)-s.cfg.Retain):]
+	kept, past, health := all[max(0, len(all)-s.cfg.Retain):], s.past(), s.Health()
 	return s.collect(ctx, func(e Info) bool {
-		return e.Kind == Checkpoint && len(kept) > 0 && e.ID < kept[0].ID && !slices.Contains(spare, e.ID)
+		return e.Kind == Checkpoint && len(kept) > 0 && e.ID < kept[0].ID && !slices.Contains(spare, e.ID) &&
+			(!past.HasCheckpoint(e.ID) || health.IsDamaged(e.ID))
 	})
 }
 
@@ -85,8 +86,8 @@ func (s *Store) retire(drop func(Info) bool) error {
 	if err := s.saveCatalogue(next, nil); err != nil {
 		return err
 	}
-	if err := s.removeUnlistedManifests(); err != nil {
-		s.cfg.Logger.Warn("remove manifests of retired checkpoints", "err", err)
+	if err := errors.Join(s.removeUnlistedManifests(), s.removeUnlistedLogs()); err != nil {
+		s.cfg.Logger.Warn("remove the files of retired checkpoints", "err", err)
 	}
 
 	x := &s.index

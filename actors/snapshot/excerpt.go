@@ -114,6 +114,7 @@ func (m *Manifest) Excerpts(hosts map[string]string, preferred []string) map[str
 		}
 		all[host] = &Manifest{
 			Info: m.Info, Flow: excerptPrefix + m.Flow, Tasks: []TaskSnapshot{task}, Excerpt: x, Log: m.Log,
+			Past: m.Past,
 		}
 	}
 	return all

@@ -48,7 +48,7 @@ func (s *Store) Export(ctx context.Context, id uint64, to io.Writer) (err error)
 // the order of the manifest. The directory that [Import] makes of the archive has the identity state.
 func WriteArchive(ctx context.Context, to io.Writer, state string, m *Manifest, read func(Ref) ([]byte, error)) error {
 	first := exported{Identity{m.Flow, state}, plain(*m)}
-	first.Manifest.Log = nil
+	first.Manifest.Log, first.Manifest.Past = nil, Past{}
 	b, err := EncodeRecord(&first)
 	if err == nil {
 		_, err = to.Write(append(binary.BigEndian.AppendUint64(nil, uint64(len(b))), b...))

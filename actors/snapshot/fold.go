@@ -27,6 +27,7 @@ type Fold struct {
 	ID       uint64 // of the last commit; 0 if there is only a marker
 	Commit   Commit // that one, without changes, and with the Stores of all commits
 	Segments []FoldedSegment
+	Bytes    int64 // of the records
 }
 
 // A FoldedSegment has changes of a subtask.
@@ -40,12 +41,16 @@ func (f *Fold) Add(other Fold) {
 	if len(f.Commit.Tasks) == 0 {
 		f.ID, f.Commit = other.ID, other.Commit
 	}
-	f.Segments = append(f.Segments, other.Segments...)
+	f.Segments, f.Bytes = append(f.Segments, other.Segments...), f.Bytes+other.Bytes
 }
 
 // readLog returns the files of a log. The error is a [Damage], unless the system has failed.
 func (s *Store) readLog(base commitlog.Base) ([]*commitlog.File, error) {
-	files, err := commitlog.Read(s.cfg.disk, s.cfg.Dir, base)
+	return s.readLogUpTo(base, math.MaxUint64)
+}
+
+func (s *Store) readLogUpTo(base commitlog.Base, upto uint64) ([]*commitlog.File, error) {
+	files, err := commitlog.ReadUpTo(s.cfg.disk, s.cfg.Dir, base, upto)
 	if err != nil && !volume.FailedIO(err) {
 		err = Damage{Path: s.cfg.Dir, Err: fmt.Errorf("the commits after checkpoint %d: %w", base.Checkpoint, err)}
 	}
@@ -72,15 +77,15 @@ func endOf(base commitlog.Base, files []*commitlog.File) LogEnd {
 	return end
 }
 
-// replay calls add with the changes of the commits up to a number. It returns their fold without segments.
-func replay(files []*commitlog.File, upto uint64, add func(Changes) error) (fold Fold, _ error) {
+// eachCommit calls visit with the commits up to a number.
+func eachCommit(files []*commitlog.File, upto uint64, visit func(commitlog.Record, Commit) error) error {
 	for _, f := range files {
 		if len(f.Records) == 0 {
 			break
 		}
 		d, err := decoderFor[Commit](f.Records[0].Data)
 		if err != nil {
-			return fold, fmt.Errorf("%w in the commit log; run the release that wrote it: %w", ErrFormat, err)
+			return fmt.Errorf("%w in the commit log; run the release that wrote it: %w", ErrFormat, err)
 		}
 		for _, r := range f.Records[1:] {
 			if r.ID > upto {
@@ -88,25 +93,38 @@ func replay(files []*commitlog.File, upto uint64, add func(Changes) error) (fold
 			}
 			var c Commit
 			_, err := d.Decode(r.Data, &c)
-			for _, changes := range c.Changes {
-				err = cmp.Or(err, add(changes))
+			if err == nil {
+				err = visit(r, c)
 			}
 			if err != nil {
-				return fold, fmt.Errorf("commit %d: %w", r.ID, err)
+				return fmt.Errorf("commit %d: %w", r.ID, err)
 			}
-			c.Changes, c.Stores = nil, append(c.Stores, fold.Commit.Stores...)
-			slices.Sort(c.Stores)
-			c.Stores = slices.Compact(c.Stores)
-			fold = Fold{ID: r.ID, Commit: c}
 		}
 	}
-	return fold, nil
+	return nil
+}
+
+// replay calls add with the changes of the commits up to a number. It returns their fold without segments.
+func replay(files []*commitlog.File, upto uint64, add func(Changes) error) (fold Fold, err error) {
+	err = eachCommit(files, upto, func(r commitlog.Record, c Commit) error {
+		for _, changes := range c.Changes {
+			if err := add(changes); err != nil {
+				return err
+			}
+		}
+		c.Changes, c.Stores = nil, append(c.Stores, fold.Commit.Stores...)
+		slices.Sort(c.Stores)
+		c.Stores = slices.Compact(c.Stores)
+		fold = Fold{ID: r.ID, Commit: c, Bytes: fold.Bytes + int64(len(r.Data))}
+		return nil
+	})
+	return fold, err
 }
 
 // FoldLog stores the changes in the log of a store, which may be this one, up to a commit. The segments last as long as
 // the ones of [Store.Stage].
 func (s *Store) FoldLog(g Generation, from *Store, base commitlog.Base, upto uint64) (Fold, error) {
-	files, err := from.readLog(base)
+	files, err := from.readLogUpTo(base, upto)
 	if err != nil {
 		return Fold{}, err
 	}
@@ -222,6 +240,9 @@ func (m *Manifest) Folded(g Generation, f Fold, upto uint64) (*Manifest, error) 
 		next = *next.Committed()
 		next.ID = upto
 	}
+	if next.ID > m.ID && len(m.Past.Spans) > 0 {
+		next.Past = m.Past.Next(&next, SpanEnd{Last: upto, LogBytes: f.Bytes, HasOutput: f.ID != 0 || m.HasOutput()})
+	}
 	return &next, nil
 }
 
@@ -286,14 +307,19 @@ func (s *Store) foldAfter(base Info) error {
 // LastCommit returns the manifest that the last commit after checkpoint m would have, or m if there is none. It opens
 // and locks nothing, so a flow may write to the directory meanwhile. The segments of the commits cannot be read.
 func LastCommit(dir string, m *Manifest) (*Manifest, error) {
-	if m.Log == nil || m.Log.InBucket {
-		return m, nil
-	}
-	files, err := commitlog.Read(volume.Disk{}, dir, m.LogBase())
+	files, err := ReadLog(dir, m, math.MaxUint64)
 	if err != nil {
 		return m, err
 	}
 	return m.AtLastCommit(files)
+}
+
+// ReadLog returns the log that checkpoint m has in a directory, at least up to a number. It opens and locks nothing.
+func ReadLog(dir string, m *Manifest, upto uint64) ([]*commitlog.File, error) {
+	if m.Log == nil || m.Log.InBucket {
+		return nil, nil
+	}
+	return commitlog.ReadUpTo(volume.Disk{}, dir, m.LogBase(), upto)
 }
 
 // AtLastCommit is [LastCommit] for a log that the caller has read.

@@ -61,6 +61,7 @@ type segment struct {
 type index struct {
 	sync.Mutex
 	catalogue catalogue
+	past      Past // of the newest checkpoint
 
 	volumes    []*trackedVolume // oldest first
 	active     *trackedVolume   // takes new segments; changes only while the store's mu is held, too

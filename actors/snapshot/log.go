@@ -226,12 +226,14 @@ func (s *Store) dropLogs(drop func(commitlog.Base) bool) error {
 	return s.syncReplicas() // an earlier release may open them next
 }
 
-// removeUnlistedLogs removes the files before the first log in the catalogue, or all if it has none.
+// removeUnlistedLogs removes the files before the first log in the catalogue, or all if it has none. Those of
+// the past stay.
 func (s *Store) removeUnlistedLogs() error {
 	names, err := s.cfg.disk.List(s.cfg.Dir)
-	logs := s.catalogue().logs
+	logs, past := s.catalogue().logs, s.past()
 	for _, id := range numbers(names, commitlog.Prefix) {
-		if !slices.ContainsFunc(logs, func(b commitlog.Base) bool { return b.Checkpoint <= id }) {
+		isListed := slices.ContainsFunc(logs, func(b commitlog.Base) bool { return b.Checkpoint <= id })
+		if !isListed && !past.HasRecord(id+1) { // that is the marker with which the file begins
 			err = errors.Join(err, s.cfg.disk.RemoveAll(filepath.Join(s.cfg.Dir, commitlog.Name(id))))
 		}
 	}

@@ -199,6 +199,8 @@ type Manifest struct {
 	Log *Log
 	// FromLabel is the label of the latest start that went back to an earlier checkpoint, or "".
 	FromLabel string
+	// Past has the earlier checkpoints and commits that stay for a return; see past.go.
+	Past Past
 }
 
 // Progress says how far a sink has come in the commit of its tokens.

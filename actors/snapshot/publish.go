@@ -114,6 +114,9 @@ func (s *Store) saveManifest(next catalogue, m *Manifest) error {
 	x.Lock()
 	defer x.Unlock()
 	x.retained[m.ID] = segments
+	if i == len(next.entries)-1 {
+		x.past = m.Past
+	}
 	x.recount()
 	delete(x.damaged, m.ID)
 	if damage != nil {

@@ -328,6 +328,7 @@ func (s *Store) indexCheckpoints() error {
 	for _, e := range x.catalogue.entries {
 		m, err := s.loadManifest(e.ID)
 		if err == nil {
+			x.past = m.Past
 			x.retained[e.ID], err = s.findSegments(m)
 		}
 		if volume.FailedIO(err) {

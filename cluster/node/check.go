@@ -77,6 +77,9 @@ func (n *Node) checkSubmission(ctx context.Context, name string, f builtFlow) er
 	if isUnchanged && message.KindOf(err, message.State) == message.Unavailable {
 		return nil // the job waits for the service
 	}
+	if errors.As(err, new(*operator.LostOutput)) {
+		return nil // the job refuses to start, and only it can find the commit to return to
+	}
 	if err != nil && m.ID == latest {
 		if is, _ := actors.IsOutdated(ctx, m, f.config); is {
 			return nil // the other run has changed the output, and the job names that cause with its remedy

@@ -35,8 +35,8 @@
 //   - reader: [Acknowledger], [Advancer], [Continuer], [Reopener], [Urger], [WatermarkHolder], and a method
 //     Origin() Origin
 //   - sink: [Backlogger], [Buffered], [Checker], [Claimer], [CommitCoster], [Describer], [Expirer], [Forgetter],
-//     [GroupCommitter], [GroupMember], [Keeper], [Located], [Progressor], [Repeater], [ResourceWriter], [Sharded],
-//     [Starter], [TokenChecker]
+//     [GroupCommitter], [GroupMember], [Keeper], [Ledgered], [Located], [Progressor], [Repeater], [ResourceWriter],
+//     [Sharded], [Starter], [TokenChecker]
 //   - writer: [BarrierPreparer], [Filler]
 //   - transaction: [Remainder]
 //   - format: [Checker], [Starter], and format.Checker

@@ -82,6 +82,7 @@ var hooks = []hook{
 	{reflect.TypeFor[Expirer](), RoleSink},
 	{reflect.TypeFor[GroupCommitter](), RoleSink},
 	{reflect.TypeFor[GroupMember](), RoleSink},
+	{reflect.TypeFor[Ledgered](), RoleSink},
 	{reflect.TypeFor[Progressor](), RoleSink},
 	{reflect.TypeFor[Repeater](), RoleSink},
 	{reflect.TypeFor[ResourceWriter](), RoleSink},

@@ -3,10 +3,15 @@ package operator
 import "errors"
 
 // StateLost marks the refusal of a start whose state is missing, or older than the output of the flow. A program that
-// can compute all its state again may then start over. The error is [Permanent].
+// can compute all its state again may then start over. The error is [Permanent], or nil for nil.
 //
 // It is for the engine and the built-in connectors, and may change in any release.
-func StateLost(err error) error { return Permanent(&stateLost{err}) }
+func StateLost(err error) error {
+	if err == nil {
+		return nil
+	}
+	return Permanent(&stateLost{err})
+}
 
 type stateLost struct{ error }
 

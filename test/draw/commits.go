@@ -7,6 +7,9 @@ import (
 	"hash/crc32"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow"
@@ -81,10 +84,30 @@ func (r *run) lastDurable() (m *snapshot.Manifest, err error) {
 	return m, err
 }
 
-// checkLogs checks that each host has at most some files of commit logs.
+// NeedsPast makes the flow keep checkpoints and commits for a return.
+func (*mirror) NeedsPast() bool { return true }
+
+// past returns the past of the latest checkpoint.
+func (r *run) past() (p snapshot.Past) {
+	if _, all, _ := snapshot.ReadManifests(r.dir); len(all) > 0 {
+		p = all[len(all)-1].Past
+	}
+	return p
+}
+
+// numberIn returns the number with which the name of a log's file or object ends.
+func numberIn(name string, base int) uint64 {
+	n, _ := strconv.ParseUint(name[strings.LastIndex(name, "-")+1:], base, 64) // 0 is in no past
+	return n
+}
+
+// checkLogs checks that each host has at most some files of commit logs, besides those of the past.
 func (r *run) checkLogs(most int) error {
+	past := r.past()
 	for _, host := range []string{"", "host-2"} {
-		if paths, _ := filepath.Glob(filepath.Join(r.dir, host, "log-*")); len(paths) > most {
+		paths, _ := filepath.Glob(filepath.Join(r.dir, host, "log-*"))
+		paths = slices.DeleteFunc(paths, func(path string) bool { return past.HasRecord(numberIn(path, 10) + 1) })
+		if len(paths) > most {
 			return fmt.Errorf("the commit logs %v are left, want at most %d", paths, most)
 		}
 	}

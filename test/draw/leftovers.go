@@ -42,6 +42,7 @@ func (r *run) checkGarbage() (garbage error) {
 
 func (r *run) checkManifests() error {
 	most := retained + int(bit(r.Settings.Has("behind"))) // the one that is being uploaded
+	most += max(0, len(r.past().Spans)-1)
 	for _, c := range r.process.Store().List() {
 		most += int(bit(c.Kind == snapshot.Savepoint))
 	}
@@ -99,12 +100,13 @@ func checkVolume(dir string, needed map[[3]uint64]bool) error {
 func (r *run) checkObjects() error {
 	var packs, checkpoints []string
 	var records []byte
+	past := r.past()
 	for name, content := range r.bucket.Objects() {
 		if pack, ok := strings.CutPrefix(name, "packs/"); ok {
 			packs = append(packs, pack)
 			continue
 		}
-		if strings.HasPrefix(name, "log/") {
+		if strings.HasPrefix(name, "log/") && !past.HasRecord(numberIn(name, 10)) {
 			return fmt.Errorf("the commit %s is left", name)
 		}
 		content, _ = volume.CutChecksum(content) // owners are empty
@@ -114,8 +116,8 @@ func (r *run) checkObjects() error {
 			checkpoints = append(checkpoints, name)
 		}
 	}
-	if len(checkpoints) > retained+1 {
-		return fmt.Errorf("the bucket keeps %v, want at most %d", checkpoints, retained+1)
+	if most := retained + max(1, len(past.Spans)); len(checkpoints) > most {
+		return fmt.Errorf("the bucket keeps %v, want at most %d", checkpoints, most)
 	}
 	for _, pack := range packs {
 		if !bytes.Contains(records, []byte(pack)) {

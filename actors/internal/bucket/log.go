@@ -85,5 +85,5 @@ func CheckLogIsReachable(c *Config, m *snapshot.Manifest, from uint64) error {
 		return nil
 	}
 	return operator.Permanent(fmt.Errorf("the commits after checkpoint %d are in %s; run once more with that "+
-		"-copies-url and stop cleanly, or write their output again with -from %[1]d", m.ID, m.Bucket))
+		"-copies-url and stop cleanly, or write their output again with -from %[1]d -allow-repeats", m.ID, m.Bucket))
 }

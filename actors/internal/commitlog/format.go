@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"math"
 	"path/filepath"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
@@ -148,7 +149,12 @@ func ReadFile(d volume.Disk, dir string, checkpoint uint64) (*File, error) {
 }
 
 // Read returns the files of the log that follows a checkpoint, oldest first. An error is a [FileError].
-func Read(d volume.Disk, dir string, base Base) (files []*File, _ error) {
+func Read(d volume.Disk, dir string, base Base) ([]*File, error) {
+	return ReadUpTo(d, dir, base, math.MaxUint64)
+}
+
+// ReadUpTo is Read without the files that begin after a number.
+func ReadUpTo(d volume.Disk, dir string, base Base, upto uint64) (files []*File, _ error) {
 	for isNeeded := true; ; {
 		f, err := ReadFile(d, dir, base.Checkpoint)
 		if err == nil && f.Base != base {
@@ -159,7 +165,7 @@ func Read(d volume.Disk, dir string, base Base) (files []*File, _ error) {
 			return files, nil
 		case err != nil:
 			return nil, &FileError{base, err}
-		case len(f.Records) == 0:
+		case len(f.Records) == 0 || f.Last() >= upto:
 			return append(files, f), nil
 		}
 		files, base.Checkpoint, isNeeded = append(files, f), f.Last(), f.next != 0

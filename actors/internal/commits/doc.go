@@ -12,7 +12,7 @@
 //  3. The leader has each host append one record, with these and the host's own changes. A host syncs its file while
 //     its replicas sync theirs. When all have answered, the commit is durable, and sinks commit.
 //  4. The barrier of a periodic checkpoint C is a commit, too. Later commits go on while the tasks write C, behind the
-//     marker C+1 in a new file. When C is confirmed, the earlier file is removed.
+//     marker C+1 in a new file. When C is confirmed, the earlier file is removed, or kept only for a return.
 //  5. After any failure, and when hosts, replicas or the assignment change, no commit follows. A checkpoint takes its
 //     place, and starts another log.
 //

@@ -48,8 +48,8 @@ type logCopy struct {
 func (r *Recovery) Fold(ctx context.Context) (_ *snapshot.Manifest, err error) {
 	defer func() {
 		if errors.Is(err, ErrMissing) {
-			err = fmt.Errorf("%w. If it is lost, cancel the job and submit it with its usual flags and -from %d, "+
-				"which repeats output", err, r.Base.ID)
+			err = fmt.Errorf("%w. If it is lost, cancel the job and submit it with its usual flags and -from %d "+
+				"-allow-repeats, which repeats output", err, r.Base.ID)
 		}
 		if err != nil {
 			err = fmt.Errorf("recover the commits after checkpoint %d: %w", r.Base.ID, err)
@@ -75,6 +75,36 @@ func (r *Recovery) Fold(ctx context.Context) (_ *snapshot.Manifest, err error) {
 			return nil, r.missing(store)
 		}
 	}
+	return r.checkpointOf(ctx, fold, upto)
+}
+
+// FoldUpTo is Fold for a commit in a log that has been cut, and is kept for a return. Only the hosts' own copies count,
+// because a new replica does not get such logs.
+func (r *Recovery) FoldUpTo(ctx context.Context, commit uint64) (*snapshot.Manifest, error) {
+	answers, err := r.Ask(ctx, r.Hosts, func(string) any { return message.SealLog{Generation: r.Generation} })
+	for i, name := range r.Hosts {
+		s, err := host.As[message.Sealed](answers[i], err)
+		if err != nil {
+			return nil, err
+		}
+		r.add(name, s)
+	}
+	for _, store := range r.Base.Log.Stores {
+		if !r.hasCopy(store) {
+			return nil, fmt.Errorf("no host has the state directory %s, with its log", store)
+		}
+	}
+	fold, err := r.foldCopies(ctx, commit)
+	if err != nil {
+		return nil, err
+	}
+	if fold.ID != commit {
+		return nil, fmt.Errorf("load checkpoint %d: %w", commit, snapshot.ErrNotFound)
+	}
+	return r.checkpointOf(ctx, fold, commit)
+}
+
+func (r *Recovery) checkpointOf(ctx context.Context, fold snapshot.Fold, upto uint64) (*snapshot.Manifest, error) {
 	m, err := r.Base.Folded(r.Generation, fold, upto)
 	if err != nil {
 		return nil, err

@@ -30,6 +30,9 @@ type Writer struct {
 	hosts  []string
 	base   commitlog.Base // of the latest marker
 	last   uint64
+
+	durable uint64 // the latest commit that all logs have
+	bytes   int64  // in all logs, since EndSpan
 }
 
 // NewWriter returns a writer without a log.
@@ -98,5 +101,22 @@ func (w *Writer) Append(ctx context.Context, m *snapshot.Manifest, base uint64, 
 		return message.AppendLog{Entry: e}
 	})
 	w.last = m.ID
+	if err == nil {
+		w.durable, w.bytes = m.ID, w.bytes+int64(len(keeping)*m.ListedBytes()+len(w.hosts)*len(m.Tasks)*taskBytes)
+		for _, n := range changed {
+			w.bytes += int64(n)
+		}
+	}
 	return err
+}
+
+// taskBytes estimates a task's bytes in each record, besides its changes, offsets and tokens.
+const taskBytes = 128
+
+// EndSpan describes the commits between the previous call and a checkpoint.
+func (w *Writer) EndSpan(checkpoint uint64) snapshot.SpanEnd {
+	defer w.lock()()
+	end := snapshot.SpanEnd{Last: min(w.durable, checkpoint-1), LogBytes: w.bytes}
+	w.bytes = 0
+	return end
 }

@@ -29,7 +29,7 @@
 //	checkpoints/GENERATION-NUMBER-SEQUENCE  a manifest, the places of its segments, and the objects that are kept
 //	savepoints/GENERATION-NUMBER-SEQUENCE   a manifest, and the places of its segments
 //	spill/NAME                              unsent output, which sinks put and delete; see [Spill]
-//	log/GENERATION-NUMBER                   a commit after the head, in a store with cheap writes; see log.go
+//	log/GENERATION-NUMBER                   a commit, in a store with cheap writes; see log.go
 //	doubts/GENERATION-TIMELINE              empty; in a store that may lose its latest writes; see witness.go
 //
 // GENERATION is that of the writer. No name is written twice with different bytes, so a request that arrives late does
@@ -77,9 +77,10 @@
 //     and a stop waits 5 seconds to mark its checkpoint as committed.
 //   - A running flow uploads objects again that are missing, or in the classes GLACIER and DEEP_ARCHIVE, within an
 //     hour and when it stops. Listings do not show the archive tiers of Intelligent-Tiering.
-//   - The flag -from finds savepoints and the last -retain checkpoints. A savepoint that is deleted from the state
-//     directory leaves the bucket with the next checkpoint. One that is deleted from the bucket frees its space at
-//     the next start, or is uploaded again if the directory has it. The newest checkpoint cannot be deleted.
+//   - The flag -from finds savepoints, the last -retain checkpoints, and the [snapshot.Past] of the head.
+//   - A savepoint that is deleted from the state directory leaves the bucket with the next checkpoint. One that is
+//     deleted from the bucket frees its space at the next start, or is uploaded again if the directory has it. The
+//     newest checkpoint cannot be deleted.
 //   - Commands other than delete need only the rights to list and get.
 //   - A node that cannot use the bucket is tried again each minute, which delays a checkpoint by up to 3 seconds, or
 //     20 if only its uploads hang. It needs the bucket itself once it leads the job.

@@ -162,9 +162,10 @@ func (d download) shareSavepoints(ctx context.Context) error {
 	return nil
 }
 
-// fetchNamed downloads the checkpoint that the user has named, if only the bucket has it.
+// fetchNamed downloads the checkpoint that the user has named, or the base of such a commit, if only the bucket has
+// it.
 func (d download) fetchNamed(ctx context.Context) error {
-	from := d.local.From
+	from := d.found.baseOf(d.local.From)
 	k, ok := d.found.find(from)
 	if !ok {
 		return nil

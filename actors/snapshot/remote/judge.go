@@ -127,7 +127,8 @@ func (s *Survey) explainDamage(damage error) error {
 	earlier := slices.DeleteFunc(s.numbers(), func(n uint64) bool { return n >= s.newest.Number })
 	back := s.startOver()
 	if len(earlier) > 0 {
-		back = fmt.Sprintf("or resume from one of the checkpoints %d with -from N -allow-repeats", earlier)
+		back = fmt.Sprintf("or resume from one of the checkpoints %d with -from N -allow-repeats",
+			earlier[max(0, len(earlier)-10):])
 	}
 	return fmt.Errorf("checkpoint %d is damaged: %w; restore the object; or delete it, and run with a state directory "+
 		"that has this checkpoint; %s", s.newest.Number, damage, back)

@@ -120,7 +120,7 @@ func (b *Bucket) LastCommit(ctx context.Context, s *Survey) (*snapshot.Manifest,
 // LastCommitAfter is [Bucket.LastCommit] for any checkpoint from which a start would resume, or for nil. With
 // [ErrHole] it returns the last commit before the hole.
 func (b *Bucket) LastCommitAfter(ctx context.Context, m *snapshot.Manifest) (*snapshot.Manifest, error) {
-	files, err := b.peekLog(ctx, m, math.MaxUint64)
+	files, err := b.PeekLog(ctx, m, math.MaxUint64)
 	if files == nil {
 		return m, err
 	}
@@ -128,9 +128,9 @@ func (b *Bucket) LastCommitAfter(ctx context.Context, m *snapshot.Manifest) (*sn
 	return last, cmp.Or(unfolded, err)
 }
 
-// peekLog reads the log after a checkpoint up to a number, without a claim. It returns nil if a running flow has cut
+// PeekLog reads the log after a checkpoint up to a number, without a claim. It returns nil if a running flow has cut
 // the log.
-func (b *Bucket) peekLog(ctx context.Context, m *snapshot.Manifest, upto uint64) ([]*commitlog.File, error) {
+func (b *Bucket) PeekLog(ctx context.Context, m *snapshot.Manifest, upto uint64) ([]*commitlog.File, error) {
 	if !m.HasLogInBucket() {
 		return nil, nil
 	}
@@ -153,7 +153,7 @@ func (b *Bucket) findCommit(ctx context.Context, s *Survey, number uint64) ([]*c
 	if _, isKept := s.find(number); isKept || !s.hasIntactHead() {
 		return nil, nil
 	}
-	files, err := b.peekLog(ctx, s.head.Manifest, number)
+	files, err := b.PeekLog(ctx, s.head.Manifest, number)
 	if err != nil || len(files) == 0 {
 		return nil, err
 	}
@@ -222,11 +222,11 @@ func (b *Bucket) listEntries(ctx context.Context) (names []entryName, err error)
 	return names, err
 }
 
-// cutLog hands the entries before the head to Collect. The caller holds mu.
+// cutLog hands the entries before the head to Collect, except for those of its past. The caller holds mu.
 func (w *Writer) cutLog() {
-	head := entryName{w.owner.generation, w.head.Version.Number}
+	head, past := entryName{w.owner.generation, w.head.Version.Number}, w.head.past()
 	w.entries = slices.DeleteFunc(w.entries, func(n entryName) bool {
-		isCut := n.compare(head) <= 0
+		isCut := n.compare(head) <= 0 && !past.HasRecord(n.id)
 		if isCut {
 			w.garbage = append(w.garbage, n.String())
 		}

@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -47,6 +48,9 @@ func (b *Bucket) Preview(ctx context.Context, s *Survey, l Local, store *snapsho
 		}
 	}
 
+	if !isListed(store, l.From) || p.Replaces {
+		l.From = s.baseOf(l.From)
+	}
 	switch k, isKept := s.find(l.From); {
 	case l.IsFixed:
 	case l.From == 0:
@@ -63,6 +67,11 @@ func (b *Bucket) Preview(ctx context.Context, s *Survey, l Local, store *snapsho
 		p.Manifest, err = b.Load(ctx, s, l.From)
 	}
 	return p, err
+}
+
+// isListed reports whether a store, which may be nil, lists a checkpoint.
+func isListed(store *snapshot.Store, id uint64) bool {
+	return store != nil && slices.ContainsFunc(store.List(), func(c snapshot.Info) bool { return c.ID == id })
 }
 
 // checkLacking returns the damage of a checkpoint that the store lacks, and whose packs are not whole.

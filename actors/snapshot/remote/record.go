@@ -94,3 +94,11 @@ func isAsFar(a, b *snapshot.Manifest) bool {
 		slices.EqualFunc(a.OpenTokens(), b.OpenTokens(), bytes.Equal) &&
 		slices.EqualFunc(a.Splits(), b.Splits(), sameSplit) && slices.EqualFunc(refsOf(a), refsOf(b), sameRef)
 }
+
+// past returns the past of the checkpoint.
+func (r *record) past() (p snapshot.Past) {
+	if r.Manifest != nil {
+		p = r.Manifest.Past
+	}
+	return p
+}

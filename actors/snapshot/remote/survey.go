@@ -166,6 +166,14 @@ func (s *Survey) find(number uint64) (kept, bool) {
 	return kept{}, false
 }
 
+// baseOf returns the checkpoint that a start from a checkpoint or commit needs.
+func (s *Survey) baseOf(number uint64) uint64 {
+	if _, isKept := s.find(number); isKept || s.head == nil {
+		return number
+	}
+	return s.head.Manifest.BaseOf(number)
+}
+
 // numbers returns the numbers of the kept checkpoints and savepoints.
 func (s *Survey) numbers() (all []uint64) {
 	for _, k := range s.kept() {

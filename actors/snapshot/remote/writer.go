@@ -148,7 +148,7 @@ func (w *Writer) publish(ctx context.Context, m *snapshot.Manifest, behind bool)
 	}
 
 	r := w.newRecord(m, false)
-	r.Behind, r.Keeps = behind, retain(w.kept, r.Version.Number, w.cfg.Retain-1)
+	r.Behind, r.Keeps = behind, retain(w.kept, r.Version.Number, w.cfg.Retain-1, r.past())
 	if err := w.putRecord(ctx, r); err != nil {
 		return err
 	}
@@ -160,13 +160,13 @@ func (w *Writer) publish(ctx context.Context, m *snapshot.Manifest, behind bool)
 	return nil
 }
 
-// retain returns the savepoints, and the latest n checkpoints before a number.
-func retain(all []kept, before uint64, n int) (keeps []kept) {
+// retain returns the savepoints, and of the checkpoints before a number the latest n and those of a past.
+func retain(all []kept, before uint64, n int, past snapshot.Past) (keeps []kept) {
 	for _, k := range slices.Backward(all) {
 		switch v := k.Version; {
 		case v.Savepoint:
 			keeps = append(keeps, k)
-		case n > 0 && 0 < v.Number && v.Number < before:
+		case (n > 0 || past.HasCheckpoint(v.Number)) && 0 < v.Number && v.Number < before:
 			keeps = append(keeps, k)
 			n--
 		}

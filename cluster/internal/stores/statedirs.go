@@ -110,7 +110,21 @@ func (m *Manager) view() view {
 // CheckRestorable returns nil if the nodes that can run a job have all state of a checkpoint, 0 for the latest, in the
 // directories that [Manager.StateDirs] has returned. The error names a remedy, and may wrap one of this package.
 func (m *Manager) CheckRestorable(j *controlv1.Job, from uint64, all []place.StateDir) error {
-	return m.view().checkRestorable(j, from, all)
+	return m.view().checkRestorable(j, m.baseOf(j, from, all), all)
+}
+
+// baseOf returns the checkpoint that a start from a checkpoint or commit needs. The job finds out whether the commit
+// can be read.
+func (m *Manager) baseOf(j *controlv1.Job, from uint64, all []place.StateDir) uint64 {
+	latest := control.LatestCheckpoint(j).GetId()
+	listing := place.NewestStateDir(latest, all)
+	if from == 0 || from > latest || listing == nil || listing.Has(from) {
+		return from
+	}
+	ctx, cancel := env.WithTimeout(m.ctx, m.config.Timeouts.Answer)
+	defer cancel()
+	manifest, _ := m.askManifest(ctx, listing.Node, j.Job.Name, latest) // without it, the number is not found
+	return manifest.BaseOf(from)
 }
 
 // AbsentNodes returns the unreachable nodes that may have state of a job.
@@ -130,9 +144,10 @@ func (m *Manager) NodesWithState(j *controlv1.Job, from uint64, own, usable []st
 	defer cancel()
 	for {
 		all, silent := m.StateDirs(m.ctx, j.Job.Name)
-		err := m.CheckRestorable(j, from, all)
+		base := m.baseOf(j, from, all)
+		err := m.CheckRestorable(j, base, all)
 		if err == nil {
-			return place.NodesWithState(cmp.Or(from, control.LatestCheckpoint(j).GetId()), all, own, usable), nil
+			return place.NodesWithState(cmp.Or(base, control.LatestCheckpoint(j).GetId()), all, own, usable), nil
 		}
 		if errors.Is(err, ErrLost) && len(silent) == 0 {
 			return nil, err

@@ -115,10 +115,11 @@ func damageOf(s *snapshot.Store) error {
 }
 
 // measureLogs sets the sizes of the commit logs of a directory, given its manifests. It returns an error if a log is
-// damaged, or the latest one is missing. Earlier ones may have been cut.
+// damaged, or the latest one is missing. Earlier ones may have been cut, or be kept only for a return.
 func measureLogs(d *storesv1.StateDir, dir string, manifests []*snapshot.Manifest) error {
 	for i, m := range manifests {
-		if m.Log == nil || m.Log.InBucket || !slices.Contains(m.Log.Stores, d.Store) {
+		isPast := i < len(manifests)-2 // only the newest checkpoint may be unconfirmed
+		if isPast || m.Log == nil || m.Log.InBucket || !slices.Contains(m.Log.Stores, d.Store) {
 			continue
 		}
 		b, err := snapshot.ReadLogFile(dir, m.ID)

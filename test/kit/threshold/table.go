@@ -38,6 +38,8 @@ var table = map[string][]int64{
 
 	"snapshot.bulky-tokens":   {usual, 1},
 	"snapshot.many-volumes":   {usual, 1},
+	"snapshot.past-bytes":     {usual, 20 << 10},
+	"snapshot.past-time":      {usual, 5 * second},
 	"snapshot.scrub-period":   {usual, 3 * second, 10 * second},
 	"snapshot.volume-batches": {usual, usual, 12},
 	"volume.unsynced-bytes":   {usual, usual, 100},
