@@ -209,6 +209,10 @@ func (s *sink) send(ctx context.Context, checkpoint uint64, outputs []operator.O
 		if !ok {
 			return operator.Permanent(fmt.Errorf("step %q is in the group of an outbox, but has none", o.Step))
 		}
+		o, err := member.withoutLost(ctx, checkpoint, o)
+		if err != nil {
+			return err
+		}
 		b, cleanup, err := member.batch(ctx, checkpoint, o)
 		if err != nil {
 			return err

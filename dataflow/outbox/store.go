@@ -49,6 +49,9 @@ func loadSpilled(ctx context.Context, store Store, id string) ([]byte, error) {
 	data, err := store.Get(ctx, id)
 	switch data, ok := cutChecksum(data); {
 	case errors.Is(err, fs.ErrNotExist):
+		if _, ok := operator.As[operator.Ledgered](store); ok {
+			return nil, fmt.Errorf("%w: %w", err, &operator.LostOutput{Reason: "the destination has lost its records"})
+		}
 		if _, ok := store.(*spill); ok {
 			err = fmt.Errorf("%w (if the last run had another -state or -copies-url, run with that)", err)
 		}

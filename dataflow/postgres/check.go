@@ -2,7 +2,9 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/jackc/pgx/v5"
 
@@ -57,6 +59,7 @@ type check struct {
 
 	entry  ledger.Entry
 	status ledger.Status
+	needed uint64 // the checkpoint that the ledger must have
 }
 
 func (c *check) run(ctx context.Context, conn *pgx.Conn) (err error) {
@@ -65,8 +68,18 @@ func (c *check) run(ctx context.Context, conn *pgx.Conn) (err error) {
 		return err
 	}
 	hasMovedOn := c.status.Committed > c.Restored && !c.IsOwner && !c.GoesBack // with another process
+	c.needed, err = outbox.Needed(c.Trial, c.status.Committed, func(id string) error {
+		if c.status.Ledger == 0 {
+			return fs.ErrNotExist
+		}
+		_, err := ledger.Spill{Schema: c.entry.Schema}.Get(ctx, conn, id)
+		return err
+	})
+	if err != nil {
+		return err
+	}
 	switch isRefilled := c.IsRefilled || c.status.Committed > 0 && !hasMovedOn; {
-	case c.sink.key != nil && c.IsFilled && isRefilled && !c.HasSameKeys && c.sink.target.Others == 0:
+	case c.sink.key != nil && c.IsFilled && isRefilled && !c.HasSameKeys && c.sink.target.Others == 0 && !c.isExcused():
 		return c.undecided()
 	case c.sink.key != nil && c.IsFilled:
 		if _, _, err := c.tokens(ctx, conn); !isUnfit(err) {
@@ -78,7 +91,7 @@ func (c *check) run(ctx context.Context, conn *pgx.Conn) (err error) {
 	case hasMovedOn:
 		return nil
 	case c.status.Committed > c.Restored && (c.sink.key == nil || c.Restored == 0):
-		return operator.StateLost(c.entry.Ahead(c.status.Committed, c.Restored))
+		return operator.StateLost(c.entry.Ahead(c.status.Committed, c.Restored, c.Consent))
 	case c.Restored == 0:
 		return nil
 	case c.sink.key == nil:
@@ -87,21 +100,32 @@ func (c *check) run(ctx context.Context, conn *pgx.Conn) (err error) {
 	return c.kept(ctx, conn)
 }
 
+// isExcused reports whether the user has accepted the difference that causes a refill. Other rows then stay.
+func (c *check) isExcused() bool {
+	return c.status.Committed > c.Restored && c.Consent.Repeats || c.status.Committed < c.needed && c.Consent.Gaps
+}
+
 // undecided returns the error for a refill without a choice for the other rows.
 func (c *check) undecided() error {
 	why := "table " + c.plan.Table.SQL
 	if err := c.status.Difference(c.turn()); err != nil {
 		why = err.Error() + ". It"
 	}
-	return operator.Permanent(fmt.Errorf("%s must get all rows again, and may have others that the flow's table "+
-		"lacks; set "+
-		remedy.Say("the field Others of the target to postgres.DeleteOthers if only this sink adds rows to it, or "+
-			"to postgres.KeepOthers"), why))
+	cause := why + " must get all rows again, and may have others that the flow's table lacks"
+	choose := "set " + remedy.Say("the field Others of the target to postgres.DeleteOthers if only this sink adds rows "+
+		"to it, or to postgres.KeepOthers")
+	switch committed := c.status.Committed; {
+	case committed < c.needed:
+		return operator.Permanent(&operator.LostOutput{Committed: committed, Reason: cause + "; " + choose})
+	case committed > c.Restored && (c.IsOwner || c.GoesBack):
+		return c.Consent.Require(operator.Consent{Repeats: true}, c.Restored, cause, choose)
+	}
+	return operator.Permanent(errors.New(cause + "; " + choose))
 }
 
 func (c *check) turn() ledger.Turn {
 	t := ledger.Turn{
-		Checkpoint: c.Restored, Previous: c.Previous, Target: targetOf(c.plan, c.status), Sweeps: c.sink.sweeps(),
+		Checkpoint: c.Restored, Previous: c.needed, Target: targetOf(c.plan, c.status), Sweeps: c.sink.sweeps(),
 	}
 	if !c.Fill.IsFirst {
 		t.Fill = c.Fill
@@ -116,8 +140,8 @@ func (c *check) appended(ctx context.Context, conn *pgx.Conn) error {
 		return err
 	}
 	status, err := entry.Status(ctx, conn)
-	if err == nil && status.Committed < c.Previous {
-		return entry.Behind(status.Committed, c.Previous)
+	if err == nil && status.Committed < c.needed && !c.Consent.Gaps {
+		return operator.Permanent(entry.Behind(status.Committed, c.needed))
 	}
 	return err
 }

@@ -297,6 +297,9 @@ func (c *commit) begin(ctx context.Context, conn *pgx.Conn, parts []commitPart) 
 func (c *commit) enter(_ context.Context, _ *pgx.Conn, p *commitPart) (isDue bool, err error) {
 	committed := p.status.Committed
 	switch isBehind := committed < p.previous; {
+	case p.sink.key == nil && c.isConsented(p):
+		p.advances = true
+		return isBehind && p.Plan != nil, nil
 	case isBehind && p.sink.key == nil:
 		return false, p.entry.Behind(committed, p.previous)
 	case isBehind && !p.isSuperseded():
@@ -308,6 +311,14 @@ func (c *commit) enter(_ context.Context, _ *pgx.Conn, p *commitPart) (isDue boo
 	}
 	p.advances = true
 	return true, nil
+}
+
+// isConsented reports whether the ledger differs from the restored checkpoint in a way that the user has accepted. It
+// then gets that number. The consent is for what Claim has found, and not for what a later attempt has committed since.
+func (c *commit) isConsented(p *commitPart) bool {
+	site, committed := p.sink.site, p.status.Committed
+	return c.checkpoint == site.Restored && (committed < p.previous && site.Consent.Gaps ||
+		committed > c.checkpoint && committed == p.sink.opening.claimed && site.Consent.Repeats)
 }
 
 // name returns the name of a session while it commits for an attempt. Names of later attempts sort after it.

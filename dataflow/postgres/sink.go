@@ -51,6 +51,7 @@ var _ interface {
 	operator.Claimer
 	operator.CommitCoster
 	operator.GroupMember
+	operator.Ledgered
 	operator.ResourceWriter
 	operator.Starter
 	outbox.Headed
@@ -66,6 +67,9 @@ func (s *sink) Resource() string {
 }
 
 func (s *sink) CommitCost() operator.CommitCost { return operator.Cheap }
+
+// NeedsPast is false for a table that a fill mends.
+func (s *sink) NeedsPast() bool { return s.key == nil || s.target.Others == 0 }
 
 func (s *sink) CommitGroup() string {
 	return "postgres " + s.target.Database.URL + " " + string(s.target.Database.Password)
@@ -175,8 +179,9 @@ func (s *sink) Header() []byte {
 	return header
 }
 
-// Claim refuses a restart from an older checkpoint than the one that the database has, unless a fill can mend that. The
-// commit of the restored checkpoint finds those cases. Claim first ends the transactions of earlier attempts.
+// Claim refuses a restart from an older checkpoint than the one that the database has, unless a fill can mend that or
+// the user accepts it. The commit of the restored checkpoint finds those cases. Claim first ends the transactions of
+// earlier attempts.
 func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
 	defer s.aside.release(0)
 	return s.aside.do(ctx, func(conn *pgx.Conn) error {
@@ -191,7 +196,7 @@ func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
 		switch {
 		case err != nil:
 		case status.Committed > r.Restored && (s.key == nil || r.Restored == 0):
-			return operator.StateLost(s.entry.Ahead(status.Committed, r.Restored))
+			return operator.StateLost(s.entry.Ahead(status.Committed, r.Restored, s.site.Consent))
 		case status.Committed == 0 && s.key != nil && s.target.Others == 0:
 			return client.Do(ctx, conn, func() error { return s.warnOfRows(ctx, conn) })
 		}

@@ -44,7 +44,7 @@ func (s *sink) enter(ctx context.Context, c *conn, checkpoint uint64, b outbox.B
 	}
 	id := entryID(s.site.State, s.site.Step)
 	isFirstResult := s.site.Restored == 0 || checkpoint == 1 && len(b.Pieces) > 0
-	t := turn{checkpoint, b.Previous, b.Fill, s.encoder.layout, isFirstResult}
+	t := turn{checkpoint, b.Previous, b.Fill, s.encoder.layout, isFirstResult, s.site.Consent}
 	if len(b.Pieces) > 0 { // they may be of an earlier version of the flow
 		var err error
 		if t.layout, err = parseLayout(b.Pieces[0].Header); err != nil {
@@ -67,6 +67,13 @@ func (s *sink) enter(ctx context.Context, c *conn, checkpoint uint64, b outbox.B
 	case s.isOpening && (e.checkpoint == s.claimed || e.checkpoint == s.site.Restored):
 		// The fill is durable now, and makes up for whatever the ledger had.
 		e.fill, e.layout = 0, ""
+	case s.key == nil && checkpoint == s.site.Restored && e.checkpoint <= s.claimed &&
+		e.isExcused(checkpoint, b.Previous, s.site.Consent):
+		// The entry gets the restored checkpoint, unless a later attempt has moved it on.
+		if e.checkpoint > checkpoint || len(b.Pieces) == 0 {
+			e.checkpoint = checkpoint
+			return nil, e.store(ctx, c, t.layout.Table)
+		}
 	case e.checkpoint >= checkpoint:
 		return nil, nil
 	default:

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
-	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // The ledger has a row for each step of each state, with the latest checkpoint that the step has committed.
@@ -78,34 +76,26 @@ func (e entry) store(ctx context.Context, c *conn, table string) error {
 		table, int64(e.checkpoint), e.fill, e.layout, e.id)
 }
 
-// ahead returns the error for a flow that resumes from a checkpoint before the committed one.
-func (e entry) ahead(table string, restored uint64) error {
-	return operator.Permanent(fmt.Errorf("table %s has the output up to checkpoint %d, and the flow resumes from %d; "+
-		"resume from the latest checkpoint, or to write that output again, run: %s",
-		table, e.checkpoint, restored, e.setting(table, restored)))
+// ahead returns the error for a flow that resumes from a checkpoint before the committed one, or nil if the user has
+// accepted that.
+func (e entry) ahead(table string, restored uint64, given operator.Consent) error {
+	return given.Require(operator.Consent{Repeats: true}, restored, fmt.Sprintf("table %s has the output up to "+
+		"checkpoint %d, and a flow that resumes from %d writes it again", table, e.checkpoint, restored), "")
 }
 
 // behind returns the error for a database that has lost the output of a checkpoint.
 func (e entry) behind(table string, lost uint64) error {
-	back := "with a new state directory"
-	if e.checkpoint > 0 {
-		back = fmt.Sprintf("with -from %d if that checkpoint is kept", e.checkpoint) +
-			remedy.Say(" (in a service, Config.From with a new FromLabel)")
-	}
-	return operator.Permanent(fmt.Errorf("%s; start the flow %s, or to go on without that output, run: %s",
-		lacks(table, lost), back, e.setting(table, lost)))
+	return &operator.LostOutput{Committed: e.checkpoint, Reason: lacks(table, lost)}
+}
+
+// isExcused reports whether the entry differs from a restored checkpoint in a way that the user has accepted.
+func (e entry) isExcused(restored, previous uint64, c operator.Consent) bool {
+	return e.checkpoint > restored && c.Repeats || e.checkpoint < previous && c.Gaps
 }
 
 func lacks(table string, lost uint64) string {
 	return fmt.Sprintf("table %s lacks the output of checkpoint %d: it was dropped, or its database was restored from "+
 		"a backup, has lost commits in a failover, or is another one", table, lost)
-}
-
-// setting returns a statement for users that sets the checkpoint of the entry. The sink never runs it.
-func (e entry) setting(table string, checkpoint uint64) string {
-	quote := func(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
-	return fmt.Sprintf("REPLACE INTO %s (id, target, checkpoint) VALUES (%s, %s, %d)",
-		ledger, quote(e.id), quote(table), checkpoint)
 }
 
 // A turn is a checkpoint that a sink is about to commit, or to resume from.
@@ -115,6 +105,7 @@ type turn struct {
 	layout               layout
 	// isFirstResult says that the flow has no earlier rows, unless the entry has them.
 	isFirstResult bool
+	consent       operator.Consent
 }
 
 // admit returns an error if the target would be wrong after a turn. For the sink of a table that is
@@ -123,7 +114,7 @@ func (s *sink) admit(e entry, t turn) error {
 	table := s.target.Table
 	switch {
 	case e.checkpoint > t.checkpoint && (s.key == nil || t.checkpoint == 0):
-		return e.ahead(table, t.checkpoint)
+		return e.ahead(table, t.checkpoint, t.consent)
 	case e.checkpoint < t.previous && s.key == nil:
 		return e.behind(table, t.previous)
 	case s.key == nil:

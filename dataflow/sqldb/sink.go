@@ -2,7 +2,9 @@ package sqldb
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
@@ -32,6 +34,7 @@ var _ interface {
 	operator.Claimer
 	operator.CommitCoster
 	operator.GroupMember
+	operator.Ledgered
 	operator.ResourceWriter
 	operator.Starter
 	outbox.Headed
@@ -49,6 +52,9 @@ func (s *sink) Resource() string {
 }
 
 func (s *sink) CommitCost() operator.CommitCost { return operator.Cheap }
+
+// NeedsPast is false for a table that a fill mends.
+func (s *sink) NeedsPast() bool { return s.key == nil || s.target.Others == 0 }
 
 func (s *sink) CommitGroup() string {
 	return "sqldb " + s.target.Database.Driver + " " + s.target.Database.DSN
@@ -112,27 +118,41 @@ func (s *sink) Check(ctx context.Context, t operator.Trial) error {
 		if err != nil {
 			return err
 		}
+		t.Previous, err = outbox.Needed(t, e.checkpoint, func(id string) error {
+			if found.columns == nil {
+				return fs.ErrNotExist
+			}
+			_, err := s.Get(context.WithValue(ctx, commitConn{}, c), id)
+			return err
+		})
+		if err != nil {
+			return err
+		}
 		if creation != "" && s.key != nil {
 			e = entry{id: e.id}
 		}
-		return s.judge(t, e, encoder.layout, found.columns != nil)
+		err = s.judge(t, e, encoder.layout)
+		if errors.As(err, new(*operator.LostOutput)) {
+			return operator.Permanent(err)
+		}
+		return err
 	}))
 }
 
 // judge compares a checkpoint with the sink's entry.
-func (s *sink) judge(t operator.Trial, e entry, today layout, hasLedger bool) error {
+func (s *sink) judge(t operator.Trial, e entry, today layout) error {
 	hasMovedOn := e.checkpoint > t.Restored && !t.IsOwner && !t.GoesBack // with another process
+	isExcused := e.isExcused(t.Restored, t.Previous, t.Consent)
 	switch isRefilled := t.IsRefilled || e.checkpoint > 0 && !hasMovedOn; {
-	case s.key != nil && t.IsFilled && isRefilled && s.target.Others == 0:
-		return operator.Permanent(fmt.Errorf("table %s must get all rows again, and may have others that the flow's "+
-			"table lacks; set %s", s.target.Table, remedy.Say("the field Others of the target to sqldb.DeleteOthers "+
-			"if only this sink writes to it, or to sqldb.KeepOthers")))
+	case s.key != nil && t.IsFilled && isRefilled && s.target.Others == 0 && !isExcused:
+		return s.undecided(t, e)
 	case s.key != nil && t.IsFilled, hasMovedOn:
-		return nil
-	case s.key == nil && !hasLedger: // the remedy needs one; the commit finds the same
 		return nil
 	}
 	isFirstResult := t.Restored == 0
+	if s.key == nil && isExcused {
+		e.checkpoint = t.Restored // as after its commit
+	}
 	if len(t.Tokens) > 0 {
 		piece, _ := outbox.Peek(t.Tokens[0]) // without a header, the layout is refused
 		written, err := parseLayout(piece.Header)
@@ -147,7 +167,22 @@ func (s *sink) judge(t operator.Trial, e entry, today layout, hasLedger bool) er
 			isFirstResult = t.Restored == 1
 		}
 	}
-	return s.admit(e, turn{t.Restored, t.Previous, t.Fill, today, isFirstResult})
+	return s.admit(e, turn{t.Restored, t.Previous, t.Fill, today, isFirstResult, t.Consent})
+}
+
+// undecided returns the error for a refill without a choice for the other rows.
+func (s *sink) undecided(t operator.Trial, e entry) error {
+	cause := "table " + s.target.Table + " must get all rows again, and may have others that the flow's table lacks"
+	choose := "set " + remedy.Say("the field Others of the target to sqldb.DeleteOthers if only this sink writes to "+
+		"it, or to sqldb.KeepOthers")
+	switch {
+	case e.checkpoint < t.Previous:
+		reason := lacks(s.target.Table, t.Previous) + "; " + cause + "; " + choose
+		return &operator.LostOutput{Committed: e.checkpoint, Reason: reason}
+	case e.checkpoint > t.Restored && (t.IsOwner || t.GoesBack):
+		return t.Consent.Require(operator.Consent{Repeats: true}, t.Restored, cause, choose)
+	}
+	return operator.Permanent(errors.New(cause + "; " + choose))
 }
 
 // Claim creates the missing tables, and refuses a second state of the job and a restart from an older checkpoint.
@@ -180,7 +215,7 @@ func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
 	if err != nil || s.isOpening || e.checkpoint <= r.Restored {
 		return err
 	}
-	return s.admit(e, turn{checkpoint: r.Restored})
+	return s.admit(e, turn{checkpoint: r.Restored, consent: s.site.Consent})
 }
 
 // createTarget creates the table if it is missing. The ledger first forgets what an earlier one has got.

@@ -93,7 +93,7 @@ var (
 		"SecondIndex": testSecondIndex, "Refusals": testRefusals, "TimeKeys": testTimeKeys, "Wide": testWide,
 		"Flights": testFlights, "Rewind": testRewind, "Restore": testRestore, "Refill": testRefill,
 		"Dropped": testDropped, "SecondState": testSecondState, "Lock": testLock, "ForeignKeys": testForeignKeys,
-		"Load": testLoad, "Rename": testRename, "EarlyRename": testEarlyRename,
+		"Load": testLoad, "Rename": testRename, "EarlyRename": testEarlyRename, "Undecided": testUndecided,
 	}
 	ofServers = map[string]func(*testing.T, *database){
 		"Engines": testEngines, "LostAnswer": testLostAnswer, "Rotation": testRotation, "Deadlock": testDeadlock,

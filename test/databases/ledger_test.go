@@ -14,11 +14,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/file"
 	"github.com/flyball-stream/flyball/dataflow/sqldb"
 	"github.com/flyball-stream/flyball/test/kit/broker"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/lossy"
 	"github.com/flyball-stream/flyball/test/kit/proxy"
 )
 
@@ -54,6 +56,13 @@ func (d *database) backUp(table string) (restore func()) {
 	}
 }
 
+// following returns a configuration with the remedy that an error offers for a purpose.
+func following(t *testing.T, cfg actors.Config, err error, purpose string) actors.Config {
+	t.Helper()
+	cfg.From, cfg.Consent = lossy.Remedy(t, err, purpose)
+	return cfg
+}
+
 func testRewind(t *testing.T, d *database) {
 	d.exec(itemsTable)
 	in, cfg := &feed[item]{records: []item{{1, "a"}}}, newState(t)
@@ -62,7 +71,7 @@ func testRewind(t *testing.T, d *database) {
 	in.add(item{2, "b"})
 	j.await(d, allItems, "1|a 2|b").stop()
 
-	d.mend(start(t, cfg, appending(in, d.Database)).wait())
+	cfg = following(t, cfg, start(t, cfg, appending(in, d.Database)).wait(), lossy.Accept)
 	start(t, cfg, appending(in, d.Database)).await(d, allItems, "1|a 2|b 2|b")
 	d.want("SELECT count(*) FROM flyball_ledger", "1")
 }
@@ -70,26 +79,50 @@ func testRewind(t *testing.T, d *database) {
 func testRestore(t *testing.T, d *database) {
 	d.exec(itemsTable)
 	in, cfg := &feed[item]{records: []item{{1, "a"}}}, newState(t)
+	cfg.CheckpointInterval, cfg.CommitGap, cfg.Retain = time.Hour, time.Millisecond, 1
 	flow := appending(in, d.Database)
 	j := start(t, cfg, flow).await(d, allItems, "1|a")
-	restore, backedUp := d.backUp("items"), d.committed()
+	restore := d.backUp("items")
 	in.add(item{2, "b"})
 	j.await(d, allItems, "1|a 2|b")
 	restore()
 	in.add(item{3, "c"})
-	wantError(t, j.wait(), fmt.Sprint("-from ", backedUp))
+	back := following(t, cfg, j.wait(), lossy.Rewrite)
 	wantError(t, start(t, cfg, flow).wait(), "restored from a backup")
 
-	back := cfg
-	back.From = backedUp
 	j = start(t, back, flow).await(d, allItems, "1|a 2|b 3|c")
 	in.add(item{4, "d"})
 	j.await(d, allItems, "1|a 2|b 3|c 4|d").stop()
 
 	restore()
-	d.mend(start(t, cfg, flow).wait())
+	skipping := following(t, cfg, start(t, cfg, flow).wait(), lossy.Skip)
 	in.add(item{5, "e"})
-	start(t, cfg, flow).await(d, "SELECT * FROM items WHERE id <> 4", "1|a 5|e")
+	start(t, skipping, flow).await(d, "SELECT * FROM items WHERE id <> 4", "1|a 5|e").stop()
+	in.add(item{6, "f"})
+	start(t, cfg, flow).await(d, "SELECT * FROM items WHERE id <> 4", "1|a 5|e 6|f")
+}
+
+// testUndecided restores a table without a choice for its other rows, and follows each remedy that needs none.
+func testUndecided(t *testing.T, d *database) {
+	d.exec(keptTable)
+	in, cfg := new(feed[change[int, string]]), newState(t)
+	flow := keeping(in, d.Table("kept"))
+	in.add(set(1, "a"))
+	j := start(t, cfg, flow).await(d, allKept, "1|a")
+	restore := d.backUp("kept")
+	in.add(del[string](1), set(2, "b"))
+	j.await(d, allKept, "2|b").stop()
+
+	restore()
+	back := following(t, cfg, start(t, cfg, flow).wait(), lossy.Rewrite)
+	start(t, back, flow).await(d, allKept, "2|b").stop()
+
+	in.add(set(3, "c"))
+	back = following(t, cfg, start(t, back, flow).wait(), lossy.Accept)
+	start(t, back, flow).await(d, allKept, "2|b 3|c").stop()
+
+	restore()
+	start(t, following(t, cfg, start(t, cfg, flow).wait(), lossy.Skip), flow).await(d, allKept, "1|a 2|b 3|c")
 }
 
 func testRefill(t *testing.T, d *database) {

@@ -182,7 +182,6 @@ var phrases = []struct{ inGo, inSQL string }{
 	{" (Config.CopiesURL, Blobs and Standby)", ""},
 	{" (Config.Name)", ""},
 	{", or give the table the option postgres.Reread", ", or give the table the option reread"},
-	{" (in a service, Config.From with a new FromLabel)", ""},
 	{" (in a service, %s and a new FromLabel)", "%.0s"},
 	{", or give the feed the option postgres.AutoReread()", ", or set auto_reread = true"},
 	{"give the feed the option postgres.AutoReread", "set auto_reread = true"},

@@ -25,7 +25,6 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/acl"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/client"
-	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // An Entry is the row of a step in the ledger of a schema.
@@ -82,31 +81,22 @@ func (e Entry) QueueAdvance(b *pgx.Batch, checkpoint uint64) {
 		"WHERE state = $1 AND step = $2", e.State, e.Step, checkpoint)
 }
 
-// Ahead returns the error for a flow that resumes from a checkpoint before the committed one.
-func (e Entry) Ahead(committed, restored uint64) error {
-	return operator.Permanent(fmt.Errorf("the database has the output of step %q up to checkpoint %d, and the flow "+
-		"resumes from %d; resume from the latest checkpoint, or to write that output again, run: %s",
-		e.Step, committed, restored, e.setting(restored)))
+// Ahead returns the error for a flow that resumes from a checkpoint before the committed one, or nil if the user has
+// accepted that.
+func (e Entry) Ahead(committed, restored uint64, given operator.Consent) error {
+	return given.Require(operator.Consent{Repeats: true}, restored, fmt.Sprintf("the database has the output of step "+
+		"%q up to checkpoint %d, and a flow that resumes from %d writes it again", e.Step, committed, restored), "")
 }
 
 // Behind returns the error for a database that has lost the output of a checkpoint.
 func (e Entry) Behind(committed, lost uint64) error {
-	has, back := "no output", "with a new state directory"
+	has := "no output"
 	if committed > 0 {
 		has = fmt.Sprintf("only the output up to checkpoint %d", committed)
-		back = fmt.Sprintf("with -from %d if that checkpoint is kept", committed) +
-			remedy.Say(" (in a service, Config.From with a new FromLabel)")
 	}
-	return operator.Permanent(fmt.Errorf("step %q has committed checkpoint %d, but %s has %s: the database was "+
-		"restored from a backup, has lost commits in a failover, or is another one; start the flow %s, or to go on "+
-		"without that output, run: %s", e.Step, lost, e.table(), has, back, e.setting(lost)))
-}
-
-// setting returns a statement for users that sets the checkpoint of the row. The connector never runs it.
-func (e Entry) setting(checkpoint uint64) string {
-	quote := func(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
-	return fmt.Sprintf("INSERT INTO %s (state, step, flow, checkpoint) VALUES (%s, %s, %s, %d) ON CONFLICT (state, "+
-		"step) DO UPDATE SET checkpoint = %[5]d", e.table(), quote(e.State), quote(e.Step), quote(e.Flow), checkpoint)
+	return &operator.LostOutput{Committed: committed, Reason: fmt.Sprintf("step %q has committed checkpoint %d, but "+
+		"%s has %s: the database was restored from a backup, has lost commits in a failover, or is another one",
+		e.Step, lost, e.table(), has)}
 }
 
 // tables has the definition of each table and the privileges that a sink needs on it.

@@ -23,6 +23,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/lossy"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 	"github.com/flyball-stream/flyball/test/kit/proxy"
 )
@@ -203,13 +204,14 @@ func TestBackup(t *testing.T) {
 	backup.Start()
 	err := start(t, cfg, counting(db, all)).wait()
 	wantPermanent(t, err, "restored from a backup")
-	mend(t, db, err)
+	cfg.From, cfg.Consent = lossy.Remedy(t, err, lossy.Rewrite)
 	writeMore(cfg, all)
+	wantRows(t, db, "SELECT count(*) = count(DISTINCT n) AND count(*) = max(n) + 1 FROM t", "t")
 
 	cfg.From = older
 	err = start(t, cfg, counting(db, all)).wait()
 	wantPermanent(t, err, "resume from the latest checkpoint")
-	mend(t, db, err)
+	cfg.From, cfg.Consent = lossy.Remedy(t, err, lossy.Accept)
 	writeMore(cfg, all)
 }
 
