@@ -29,12 +29,17 @@ func (s *sink) Send(ctx context.Context, checkpoint uint64, batches []outbox.Bat
 			return writeAll(context.WithValue(ctx, commitConn{}, c), writers)
 		})
 	})
+	if err != nil {
+		return err
+	}
 	for _, b := range batches {
-		if member := b.To.(*sink); err == nil && !b.Fill.IsFirst {
+		member := b.To.(*sink)
+		member.committed.Store(member.entered)
+		if !b.Fill.IsFirst {
 			member.isOpening = false
 		}
 	}
-	return err
+	return nil
 }
 
 // enter records a checkpoint in the ledger, and returns the writer of its batch, or nil if the database has it.
@@ -55,6 +60,9 @@ func (s *sink) enter(ctx context.Context, c *conn, checkpoint uint64, b outbox.B
 	e, err := lockEntry(ctx, c, id, t.layout.Table)
 	if err != nil {
 		return nil, err
+	}
+	if id == entryID(s.site.State, s.site.Step) {
+		defer func() { s.entered = min(e.checkpoint, checkpoint) }()
 	}
 
 	switch {

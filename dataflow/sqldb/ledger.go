@@ -93,6 +93,27 @@ func (e entry) isExcused(restored, previous uint64, c operator.Consent) bool {
 	return e.checkpoint > restored && c.Repeats || e.checkpoint < previous && c.Gaps
 }
 
+// checkLedger ends the attempt if the ledger has lost a commit. Without new output no transaction would notice.
+func (s *sink) checkLedger(ctx context.Context, c *conn) {
+	committed := s.committed.Load()
+	if committed == 0 || s.site.Fail == nil {
+		return
+	}
+	// An error is left to the next check. Returning it would close the connection, and give up its lock.
+	_ = c.try(ctx, func() error {
+		e, err := readEntry(ctx, c, entryID(s.site.State, s.site.Step), "")
+		if err != nil {
+			if found, err := c.describe(ctx, c, ledger); err != nil || found.columns != nil {
+				return nil
+			}
+		}
+		if e.checkpoint < committed {
+			s.site.Fail(operator.Unavailable(errors.New(lacks(s.target.Table, committed))))
+		}
+		return nil
+	})
+}
+
 func lacks(table string, lost uint64) string {
 	return fmt.Sprintf("table %s lacks the output of checkpoint %d: it was dropped, or its database was restored from "+
 		"a backup, has lost commits in a failover, or is another one", table, lost)

@@ -55,6 +55,7 @@ func (s *sink) occupy(ctx context.Context, isNew bool) error {
 		defer c.release()
 		for attempt.Err() == nil {
 			_ = c.try(attempt, func() error { return hold(attempt) }) // commits report an outage
+			s.checkLedger(attempt, c)
 			select {
 			case <-attempt.Done():
 			case <-time.After(presencePause):

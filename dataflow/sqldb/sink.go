@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"sync/atomic"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
@@ -27,6 +28,9 @@ type sink struct {
 	// Claim sets these fields, and commits use them.
 	isOpening bool   // a fill begins in this attempt, and the ledger does not know that yet
 	claimed   uint64 // the checkpoint in the ledger; if that moves on by itself, a later attempt runs
+
+	entered   uint64        // the checkpoint that the ledger has at least, once the open transaction commits
+	committed atomic.Uint64 // the same for the latest transaction that has committed
 }
 
 var _ interface {

@@ -5,6 +5,7 @@ package databases
 import (
 	"crypto/rand"
 	"database/sql"
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -94,6 +95,7 @@ var (
 		"Flights": testFlights, "Rewind": testRewind, "Restore": testRestore, "Refill": testRefill,
 		"Dropped": testDropped, "SecondState": testSecondState, "Lock": testLock, "ForeignKeys": testForeignKeys,
 		"Load": testLoad, "Rename": testRename, "EarlyRename": testEarlyRename, "Undecided": testUndecided,
+		"IdleRestore": testIdleRestore,
 	}
 	ofServers = map[string]func(*testing.T, *database){
 		"Engines": testEngines, "LostAnswer": testLostAnswer, "Rotation": testRotation, "Deadlock": testDeadlock,
@@ -118,6 +120,19 @@ func TestServers(t *testing.T) {
 			suite(t, newDatabase, ofServers)
 		})
 	}
+}
+
+// transact executes statements in one transaction.
+func (d *database) transact(statements ...string) {
+	d.t.Helper()
+	tx, err := d.pool.Begin()
+	must(d.t, err)
+	for _, s := range statements {
+		if _, err := tx.Exec(s); err != nil {
+			d.t.Fatalf("%s: %v", s, errors.Join(err, tx.Rollback()))
+		}
+	}
+	must(d.t, tx.Commit())
 }
 
 func (d *database) exec(statements ...string) {

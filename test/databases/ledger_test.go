@@ -51,8 +51,8 @@ func (d *database) committed() uint64 {
 func (d *database) backUp(table string) (restore func()) {
 	d.exec("CREATE TABLE copy1 AS SELECT * FROM "+table, "CREATE TABLE copy2 AS SELECT * FROM flyball_ledger")
 	return func() {
-		d.exec("DELETE FROM "+table, "INSERT INTO "+table+" SELECT * FROM copy1",
-			"DELETE FROM flyball_ledger", "INSERT INTO flyball_ledger SELECT * FROM copy2")
+		d.transact("DELETE FROM flyball_ledger", "INSERT INTO flyball_ledger SELECT * FROM copy2",
+			"DELETE FROM "+table, "INSERT INTO "+table+" SELECT * FROM copy1")
 	}
 }
 
@@ -100,6 +100,25 @@ func testRestore(t *testing.T, d *database) {
 	start(t, skipping, flow).await(d, "SELECT * FROM items WHERE id <> 4", "1|a 5|e").stop()
 	in.add(item{6, "f"})
 	start(t, cfg, flow).await(d, "SELECT * FROM items WHERE id <> 4", "1|a 5|e 6|f")
+}
+
+// testIdleRestore restores the database under a job that has nothing more to write.
+func testIdleRestore(t *testing.T, d *database) {
+	d.exec(itemsTable)
+	in, cfg := &feed[item]{records: []item{{1, "a"}}}, newState(t)
+	cfg.CheckpointInterval, cfg.CommitGap = time.Hour, time.Millisecond
+	flow := appending(in, d.Database)
+	j := start(t, cfg, flow).await(d, allItems, "1|a")
+	restore := d.backUp("items")
+	in.add(item{2, "b"})
+	j.await(d, allItems, "1|a 2|b")
+	restore()
+	j.await(d, allItems, "1|a 2|b") // the state has the output of its last commit
+
+	in.add(item{3, "c"})
+	j.await(d, allItems, "1|a 2|b 3|c")
+	restore()
+	start(t, following(t, cfg, j.wait(), lossy.Rewrite), flow).await(d, allItems, "1|a 2|b 3|c")
 }
 
 // testUndecided restores a table without a choice for its other rows, and follows each remedy that needs none.

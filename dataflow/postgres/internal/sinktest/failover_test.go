@@ -186,7 +186,8 @@ func TestInterruptedCommitWithStateInDatabase(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := newPair(t)
 			cfg := p.inDatabase()
-			if cfg.CommitGap = c.gap; c.gap == 0 {
+			cfg.CommitGap = c.gap
+			if c.gap == 0 {
 				cfg.CheckpointInterval, cfg.SkipUnchanged = 100*time.Millisecond, true
 			}
 			j := start(t, cfg, p.count(postgres.AutoReread()))
