@@ -20,6 +20,7 @@ var deepTests = map[string]string{
 	"dataflow/postgres/internal/judge.TestPgbench":   "long-connectors",
 	"dataflow/postgres/internal/month.TestMonth":     "long-connectors",
 	"dataflow/postgres/internal/sinktest.TestBackup": "long-connectors",
+	"test/failover.TestPatroni":                      "patroni",
 	"test/released.TestUpgrade":                      "upgrade",
 	"test/system/e2e.TestMoves":                      "long-system",
 	"test/system/e2e.TestSpillFailedReads":           "long-system",
