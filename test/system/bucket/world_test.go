@@ -125,6 +125,9 @@ type process struct {
 	stop context.CancelFunc
 	done chan struct{}
 	err  error
+
+	hangs     atomic.Bool // its requests to a database wait
+	isStopped atomic.Bool // by a story with a failover
 }
 
 // start runs the flow in a directory, or in a new one for "".
@@ -147,14 +150,19 @@ func (w *world) start(dir string, changes ...func(*actors.Config)) *process {
 	if p.Job, err = actors.New(w.graph(), cfg); err != nil {
 		w.t.Fatal(err)
 	}
+	p.run()
+	return p
+}
+
+// run runs the job in the background.
+func (p *process) run() {
 	var ctx context.Context
 	ctx, p.stop = context.WithCancel(context.Background())
 	go func() {
 		defer close(p.done)
 		p.err = errors.Join(p.Run(ctx), p.Close())
 	}()
-	w.t.Cleanup(p.kill)
-	return p
+	p.w.t.Cleanup(p.kill)
 }
 
 func allowRepeats(c *actors.Config) { c.Bucket.AllowRepeats = true }

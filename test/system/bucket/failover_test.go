@@ -1,0 +1,101 @@
+//go:build system
+
+package bucket
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/snapshot/remote"
+	"github.com/flyball-stream/flyball/dataflow/blob"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/test/kit/long"
+)
+
+// TestSynchronousStandbyNeedsNobody fails over at some requests. No start may be told that it goes back.
+func TestSynchronousStandbyNeedsNobody(t *testing.T) {
+	t.Parallel()
+	s := setup{hasLog: true, isSynchronous: true}
+	for point, points := 1, len(tell(t, s).requests); point <= points; point += long.Cases(7, 7, 1) {
+		s.hasDir, s.failover = point%2 == 0, failover{point, 0, fates[point%len(fates)]}
+		tell(t, s)
+	}
+}
+
+// TestFailoverOfIdleJob has no request but those with which the job looks for a loss.
+func TestFailoverOfIdleJob(t *testing.T) {
+	for i := range 8 {
+		s := setup{hasLog: true, isShared: i&1 != 0, hasDir: i&2 != 0}
+		s.lag = i & 4 * 2
+		t.Run(s.String(), func(t *testing.T) {
+			t.Parallel()
+			inSite(t, s, func(x *site) {
+				x.source.staysOpen.Store(true)
+				p := x.start(actors.Config{})
+				time.Sleep(time.Minute)
+				x.failOver(p)
+				time.Sleep(5 * time.Second)
+				if s.isShared || s.lag == 0 {
+					x.checkOutput()
+					p.kill() // the next process must not take this failover for a loss
+				}
+				x.source.staysOpen.Store(false)
+				x.supervise(p)
+				if got, want := x.remedies > 0, !s.isShared && s.lag > 0; got != want {
+					x.t.Errorf("a person was needed: %t, want %t", got, want)
+				}
+			})
+		})
+	}
+}
+
+// TestFailoverAfterStop loses nothing, and a process that has stopped has left no doubt.
+func TestFailoverAfterStop(t *testing.T) {
+	for i := range 4 {
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			t.Parallel()
+			inSite(t, setup{hasLog: i&1 != 0, hasDir: i&2 != 0}, func(x *site) {
+				p := x.start(actors.Config{})
+				time.Sleep(firstRun)
+				p.halt()
+				x.db.FailOver(x.db.Writes())
+				x.start(actors.Config{}).finish()
+				x.checkOutput()
+			})
+		})
+	}
+}
+
+// withoutGuard is the store as release 0.6.0 sees it.
+type withoutGuard struct{ blob.Store }
+
+func (withoutGuard) CommitCost() operator.CommitCost { return operator.Cheap }
+
+// TestLogWithHoleStarts lets a writer that knows nothing of failovers append behind the commits that one has taken.
+func TestLogWithHoleStarts(t *testing.T) {
+	for i := range 4 {
+		s := setup{hasLog: true, isShared: i&1 != 0, hasDir: i&2 != 0}
+		t.Run(s.String(), func(t *testing.T) {
+			t.Parallel()
+			inSite(t, s, func(x *site) {
+				x.interval = time.Minute
+				p := x.start(actors.Config{Bucket: &actors.Bucket{Store: withoutGuard{x.db.Connect(nil)}}})
+				time.Sleep(firstRun)
+				x.lost = x.db.FailOver(x.db.WritesUntil(time.Now().Add(-200 * time.Millisecond)))
+				time.Sleep(100 * time.Millisecond)
+				p.kill()
+				x.hasDoubt = true // the hole is as good as one
+				if err := x.checkStore(); !errors.Is(err, remote.ErrHole) {
+					x.t.Fatalf("the store has the damage %v, want a hole", err)
+				}
+				x.supervise(p)
+				if got := x.remedies > 0; got == s.isShared {
+					x.t.Errorf("a person was needed: %t", got)
+				}
+			})
+		})
+	}
+}
