@@ -305,7 +305,7 @@ func (t *Tier) writerConfig(g snapshot.Generation) remote.Config {
 	j := t.job
 	return remote.Config{
 		Generation: g, Store: j.Host.Store, Identity: snapshot.Identity{Flow: j.Graph.Flow, ID: j.StateID},
-		Retain: j.Retain, Read: t.reader.read, ReadsDatabase: readsDatabase(j.Graph),
+		Retain: j.Retain, Read: t.reader.read, UsesDatabase: usesDatabase(j.Graph),
 		Hosts: remote.Hosts{Self: j.Host.Name, Ask: j.Host.Ask, Holder: t.reader.holder},
 	}
 }

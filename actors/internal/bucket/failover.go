@@ -30,11 +30,12 @@ func generationAfter(known snapshot.Generation, now time.Time) snapshot.Generati
 	return known + 1 + rand.N[snapshot.Generation](1000)
 }
 
-// readsDatabase reports whether a failover may take back input that a flow has read.
-func readsDatabase(g *plan.Graph) bool {
+// usesDatabase reports whether a failover may take back input that a flow has read, or output that it has written.
+func usesDatabase(g *plan.Graph) bool {
 	return slices.ContainsFunc(g.Steps, func(s *plan.Step) bool {
-		_, ok := operator.As[operator.Verifier](s.End())
-		return ok
+		_, reads := operator.As[operator.Verifier](s.End())
+		_, writes := operator.As[operator.Ledgered](s.End())
+		return reads || writes
 	})
 }
 

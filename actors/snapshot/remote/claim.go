@@ -34,8 +34,8 @@ type Config struct {
 	// Read returns a segment of a checkpoint, from whichever host has it. Calls overlap.
 	Read  func(context.Context, *snapshot.Manifest, snapshot.Ref) ([]byte, error)
 	Hosts Hosts
-	// ReadsDatabase says that the input of the flow may go back with the store; see guard.go.
-	ReadsDatabase bool
+	// UsesDatabase says that the input or output of the flow may go back with the store; see guard.go.
+	UsesDatabase bool
 }
 
 // Claim makes a generation the owner of the bucket. Earlier writers commit nothing that the returned one does not see.
@@ -134,7 +134,7 @@ func (b *Bucket) fenced(by stamp) error {
 
 func (b *Bucket) newWriter(cfg Config, owner stamp, s *Survey) *Writer {
 	b.update(func() { b.isTrusted, b.owned, b.status.Checkpoint = true, owner.generation, s.newest.Number })
-	b.guard.begin(owner, s, cfg.ReadsDatabase)
+	b.guard.begin(owner, s, cfg.UsesDatabase)
 	w := &Writer{
 		bucket: b, cfg: cfg, owner: owner, found: s, index: index{}, known: map[string]bool{}, listed: time.Now(),
 		crew: newCrew(b, cfg.Hosts), kept: slices.DeleteFunc(s.kept(), func(k kept) bool { return !s.hasPacks(k) }),

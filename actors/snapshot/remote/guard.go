@@ -27,8 +27,10 @@ import (
 // name, so the objects of another writer cannot stand in for lost ones.
 //
 // A store may have all writes although its database has lost the input of the next one, which is then repeated on the
-// new primary. So a flow that reads a database writes its state only to the server on which it has claimed the store.
-// After a change of that server it resumes from its last commit, which the WAL has behind all its input.
+// new primary. Or the database has lost only a sink's latest commit, and the next record would supersede the one from
+// which that can be written again. So a flow that uses a database writes its state only to the server on which it has
+// claimed the store. After a change of that server it resumes from its last commit, which the WAL has behind all its
+// input and all earlier output.
 
 // A Guard is a store whose writes keep that invariant between a claim and the end of its attempt. Other writes, and
 // those to stores that lose nothing, pass unchanged. Any goroutine may use it.

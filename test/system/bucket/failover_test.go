@@ -52,6 +52,17 @@ func TestFailoverOfIdleJob(t *testing.T) {
 	}
 }
 
+// TestFailoverTakesOnlyOutput loses the latest write of a sink, and none of the store.
+func TestFailoverTakesOnlyOutput(t *testing.T) {
+	t.Parallel()
+	s := setup{isShared: true, failover: failover{lag: 1, fate: lives}}
+	tellAt(t, s, "commit out, done")
+	s.hasLog = true
+	tellAt(t, s, "commit out, done")
+	s.hasLog, s.spills = false, true
+	tellAt(t, s, "spill out, done")
+}
+
 // TestFailoverAfterStop loses nothing, and a process that has stopped has left no doubt.
 func TestFailoverAfterStop(t *testing.T) {
 	for i := range 4 {
