@@ -40,13 +40,14 @@ func (p *prospect) explain(b *Bucket, err error) error {
 // leaveTimeout limits the wait for a store at the end of an attempt. The next attempt waits for as long as it takes.
 const leaveTimeout = 3 * time.Second
 
-// leaveStore records in the store that the latest attempt has ended, and reports whether its writes are lost.
-func leaveStore(j *Job) (hasLost bool) {
+// leaveStore records in the store that the latest attempt has ended, and reports whether that has met a failover. The
+// checks of a start may then have compared the state before it with the sinks after it.
+func leaveStore(j *Job) (hasFailedOver bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveTimeout)
 	defer cancel()
 	hasLost, err := j.bucket.Leave(ctx)
 	if err != nil {
 		j.cfg.Logger.Info("could not look whether the store has all commits", "err", err)
 	}
-	return hasLost
+	return hasLost || j.bucket.HasFailedOver(ctx)
 }

@@ -68,7 +68,7 @@ func (j *Job) Run(ctx context.Context) (err error) {
 		if operator.IsDenied(o.Err) && (isRestart || j.stats.completed() > 0) { // a host may join in a rotation
 			o.Kind, o.Retriable, isLasting = message.Unavailable, true, false
 		}
-		if ctx.Err() == nil && leaveStore(j) { // the failure may follow from that loss
+		if ctx.Err() == nil && leaveStore(j) { // the failure may follow from that failover
 			o.Kind, o.Retriable, isLasting = message.Unavailable, true, false
 		}
 		wait, restart := restarts.next(o.Kind)

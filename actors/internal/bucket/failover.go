@@ -111,6 +111,11 @@ func (t *Tier) Leave(ctx context.Context) (hasLost bool, err error) {
 	return hasLost, err
 }
 
+// HasFailedOver reports whether the store has changed its server since the latest attempt has read it.
+func (t *Tier) HasFailedOver(ctx context.Context) bool {
+	return t != nil && t.remote.HasFailedOver(ctx)
+}
+
 // watch ends an attempt when its store has lost writes.
 func (u *Uploader) watch(witness *remote.Witness) {
 	ctx := u.attempt.Ctx

@@ -46,6 +46,7 @@ type Bucket struct {
 	mu        sync.Mutex
 	isTrusted bool
 	owned     snapshot.Generation // of the latest claim that has succeeded, or 0
+	surveyed  operator.Primary    // the server at the latest survey
 	calls     []*call             // the oldest first
 	failures  int                 // without the requests of couriers
 	status    Status

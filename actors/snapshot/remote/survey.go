@@ -60,6 +60,9 @@ func (b *Bucket) survey(ctx context.Context) (s *Survey, err error) {
 	if s.owners, err = b.listOwners(ctx); err != nil {
 		return nil, err
 	}
+	if err := b.surveyDoubts(ctx, s); err != nil {
+		return nil, err
+	}
 	for _, dir := range []string{checkpointsDir, savepointsDir} {
 		objects, err := b.list(ctx, dir)
 		if err != nil {
@@ -72,9 +75,6 @@ func (b *Bucket) survey(ctx context.Context) (s *Survey, err error) {
 		}
 	}
 	slices.SortFunc(s.records, version.compare)
-	if err := b.surveyDoubts(ctx, s); err != nil {
-		return nil, err
-	}
 	if s.packs, err = b.listPacks(ctx); err != nil {
 		return nil, err
 	}

@@ -55,6 +55,7 @@ func (b *Bucket) surveyDoubts(ctx context.Context, s *Survey) (err error) {
 	if s.Server, err = b.describeServer(ctx); err != nil {
 		return err
 	}
+	b.update(func() { b.surveyed = s.Server })
 	objects, err := b.list(ctx, doubtsDir)
 	for _, o := range objects {
 		if d, ok := parseDoubt(o.Name); ok {
@@ -62,6 +63,18 @@ func (b *Bucket) surveyDoubts(ctx context.Context, s *Survey) (err error) {
 		}
 	}
 	return err
+}
+
+// HasFailedOver reports whether another server has the store than at the latest survey. Then that survey and what was
+// read after it may be of two histories.
+func (b *Bucket) HasFailedOver(ctx context.Context) bool {
+	var before operator.Primary
+	b.update(func() { before = b.surveyed })
+	if before == (operator.Primary{}) {
+		return false
+	}
+	now, err := b.describeServer(ctx)
+	return err == nil && now.Started != before.Started
 }
 
 func (b *Bucket) describeServer(ctx context.Context) (s operator.Primary, err error) {

@@ -5,6 +5,8 @@ package bucket
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -61,6 +63,16 @@ func TestFailoverTakesOnlyOutput(t *testing.T) {
 	tellAt(t, s, "commit out, done")
 	s.hasLog, s.spills = false, true
 	tellAt(t, s, "spill out, done")
+}
+
+// TestFailoverDuringChecks lets a start find its checkpoint on one server, and the ledger on the next.
+func TestFailoverDuringChecks(t *testing.T) {
+	t.Parallel()
+	s := setup{isShared: true}
+	requests := tell(t, s).requests
+	stop := slices.IndexFunc(requests, func(r string) bool { return strings.HasPrefix(r, "delete doubts/") })
+	s.failover = failover{stop + slices.Index(requests[stop:], "read ledger out") + 1, 8, lives}
+	tell(t, s)
 }
 
 // TestFailoverAfterStop loses nothing, and a process that has stopped has left no doubt.
