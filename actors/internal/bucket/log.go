@@ -49,6 +49,12 @@ func (t *Tier) FoldLog(
 	if err != nil {
 		return nil, false, err
 	}
+	// The checks before the claim name the last commit in their remedies, so the fold must not take a marker's number.
+	if n := len(files); n > 0 && len(files[n-1].Records) == 1 {
+		if isNamed := n > 1 && t.local.From == files[n-1].Base.Checkpoint; isNamed || t.hasGoneBack {
+			files = files[:n-1]
+		}
+	}
 	m, err = store.FoldRecords(g, base, files)
 	return m, skipped, err
 }

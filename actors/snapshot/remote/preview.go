@@ -59,7 +59,7 @@ func (b *Bucket) Preview(ctx context.Context, s *Survey, l Local, store *snapsho
 		if err := b.checkLacking(ctx, s, k, store); err != nil {
 			return p, s.explainNamed(l.From, err)
 		}
-		p.Downloads = !has(store, k.Info)
+		p.Downloads = p.Replaces || !has(store, k.Info) // an outdated store may not know the named commit
 	default:
 		p.Downloads = store == nil || p.Replaces && !s.spares(store, l.From)
 	}

@@ -65,6 +65,14 @@ func TestFailoverTakesOnlyOutput(t *testing.T) {
 	tellAt(t, s, "spill out, done")
 }
 
+// TestRemedyNamesLastCommit leaves logs that end with a marker, and directories with a later checkpoint.
+func TestRemedyNamesLastCommit(t *testing.T) {
+	t.Parallel()
+	for _, f := range []failover{{lag: 0, fate: dies}, {lag: 1, fate: lives}, {lag: 3, fate: dies}} {
+		tellAt(t, setup{hasLog: true, hasDir: f.lag == 3, failover: f}, "put checkpoints/")
+	}
+}
+
 // TestFailoverDuringChecks lets a start find its checkpoint on one server, and the ledger on the next.
 func TestFailoverDuringChecks(t *testing.T) {
 	t.Parallel()
