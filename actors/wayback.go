@@ -105,7 +105,7 @@ func describeCost(c operator.Consent) (text string) {
 // passes reports whether the checks would let a run start from m.
 func (w wayBack) passes(ctx context.Context, m, latest *snapshot.Manifest, c operator.Consent) bool {
 	p, t := *w.prospect, w.trial
-	p.manifest, p.goesBack = m, m.ID < latest.ID || hasSharedLog(m)
+	p.manifest, p.goesBack = m, m.ID < latest.ID || hasSharedLog(m) || m.HasLogInBucket()
 	t.GoesBack, t.Consent, t.IsStart, t.IsRepeated, t.Warn = p.goesBack, c, false, false, nil
 	if t.Kept = slices.Clone(t.Kept); newestOf(t.Kept) < latest.ID {
 		t.Kept = append(t.Kept, latest.ID)

@@ -40,7 +40,7 @@ func (t *Tier) FoldLog(
 	}
 	skipped = errors.As(err, new(snapshot.Damage)) || errors.Is(err, remote.ErrNoLog)
 	switch {
-	case skipped && (t.local.From == 0 || !t.cfg.AllowRepeats):
+	case skipped && (t.local.From == 0 || t.local.From >= base.ID && !t.cfg.AllowRepeats):
 		return nil, false, explainLostCommits(base, err)
 	case skipped:
 		t.job.Log.Error("skipping the commits after a checkpoint", "checkpoint", base.ID, "damage", err)

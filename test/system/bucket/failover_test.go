@@ -5,6 +5,7 @@ package bucket
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -71,6 +72,15 @@ func TestRemedyNamesLastCommit(t *testing.T) {
 	for _, f := range []failover{{lag: 0, fate: dies}, {lag: 1, fate: lives}, {lag: 3, fate: dies}} {
 		tellAt(t, setup{hasLog: true, hasDir: f.lag == 3, failover: f}, "put checkpoints/")
 	}
+}
+
+// TestFailoverTakesWholeLog leaves a directory whose log is gone, and whose output is lost.
+func TestFailoverTakesWholeLog(t *testing.T) {
+	t.Parallel()
+	s := setup{hasLog: true, hasDir: true, isShared: true, failover: failover{lag: math.MaxInt, fate: lives}}
+	tellAt(t, s, "commit out, done")
+	s.spills = true
+	tellAt(t, s, "delete pieces out, done")
 }
 
 // TestFailoverDuringChecks lets a start find its checkpoint on one server, and the ledger on the next.
