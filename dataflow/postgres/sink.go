@@ -253,6 +253,9 @@ func (s *sink) Get(ctx context.Context, id string) (data []byte, err error) {
 	return data, err
 }
 
+// Delete does nothing on a server that has lost the latest commit, because the next attempt may need the pieces.
 func (s *sink) Delete(ctx context.Context, from, to string) error {
-	return s.withSpill(ctx, 0, func(in ledger.Spill, conn *pgx.Conn) error { return in.Delete(ctx, conn, from, to) })
+	return s.withSpill(ctx, 0, func(in ledger.Spill, conn *pgx.Conn) error {
+		return in.Delete(ctx, conn, from, to, s.entry, s.verifier.committed.Load())
+	})
 }

@@ -36,5 +36,5 @@ func (k Keys) Select(fill uint64) string {
 
 // Delete deletes the keys of all fills.
 func (k Keys) Delete(ctx context.Context, conn *pgx.Conn) error {
-	return k.spill.Delete(ctx, conn, k.prefix+"-", k.prefix+".")
+	return k.spill.Delete(ctx, conn, k.prefix+"-", k.prefix+".", Entry{Schema: k.spill.Schema}, 0)
 }

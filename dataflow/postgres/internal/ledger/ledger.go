@@ -185,8 +185,10 @@ func (s Spill) Get(ctx context.Context, conn *pgx.Conn, id string) (data []byte,
 	return data, err
 }
 
-// Delete deletes the pieces with IDs in [from, to).
-func (s Spill) Delete(ctx context.Context, conn *pgx.Conn, from, to string) error {
-	_, err := conn.Exec(ctx, "DELETE FROM "+s.table()+" WHERE id >= $1 AND id < $2", from, to)
+// Delete deletes the pieces with IDs in [from, to), if an entry has a checkpoint or a later one.
+func (s Spill) Delete(ctx context.Context, conn *pgx.Conn, from, to string, e Entry, checkpoint uint64) error {
+	_, err := conn.Exec(ctx, "DELETE FROM "+s.table()+" WHERE id >= $1 AND id < $2 AND $5 <= "+
+		"(SELECT coalesce(max(checkpoint), 0) FROM "+e.table()+" WHERE state = $3 AND step = $4)",
+		from, to, e.State, e.Step, checkpoint)
 	return err
 }

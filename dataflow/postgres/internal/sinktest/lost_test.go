@@ -118,15 +118,37 @@ func TestLostUpdates(t *testing.T) {
 	x.write(x.follow(x.start().wait(), lossy.Skip), "6,f", "abcdef").end()
 }
 
+// writeMany writes as many large rows as the ID of an item says.
+func writeMany(s dataflow.Stream[item], to postgres.Target) {
+	postgres.Write(dataflow.FlatMap(s, "many", func(i item) iter.Seq[item] {
+		return slices.Values(slices.Repeat([]item{{i.ID, strings.Repeat(i.Name, 10_000)}}, int(i.ID)))
+	}), "out", to)
+}
+
+// TestLostCommitKeepsSpill lets a trigger take back one transaction, for which the sink gets no error.
+func TestLostCommitKeepsSpill(t *testing.T) {
+	x := newLossTest(t, itemsTable, writeMany)
+	x.add("1,a")
+	j := x.start().awaitValue(x.db, "SELECT count(*) FROM t", "1")
+	x.db.Exec(`CREATE SEQUENCE commits;
+		CREATE FUNCTION lose() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN
+			IF nextval('commits') = 1 THEN
+				DELETE FROM t WHERE id > 1;
+				UPDATE flyball_ledger SET checkpoint = OLD.checkpoint WHERE step = OLD.step;
+			END IF;
+			RETURN NULL;
+		END $$;
+		CREATE CONSTRAINT TRIGGER lose AFTER UPDATE ON flyball_ledger INITIALLY DEFERRED
+		FOR EACH ROW WHEN (NEW.checkpoint > OLD.checkpoint) EXECUTE FUNCTION lose()`)
+	x.add("1000,b")
+	j.awaitValue(x.db, "SELECT count(*) || ' ' || (SELECT last_value FROM commits) FROM t", "1001 2").end()
+}
+
 // TestLostSpill loses the spilled pieces of a checkpoint while its commit waits.
 func TestLostSpill(t *testing.T) {
 	for purpose, want := range map[string]string{lossy.Rewrite: "1002", lossy.Skip: "2"} {
 		t.Run(want, func(t *testing.T) {
-			x := newLossTest(t, itemsTable, func(s dataflow.Stream[item], to postgres.Target) {
-				postgres.Write(dataflow.FlatMap(s, "many", func(i item) iter.Seq[item] {
-					return slices.Values(slices.Repeat([]item{{i.ID, strings.Repeat(i.Name, 10_000)}}, int(i.ID)))
-				}), "out", to)
-			})
+			x := newLossTest(t, itemsTable, writeMany)
 			x.add("1,a")
 			j, holder := x.start().awaitValue(x.db, "SELECT count(*) FROM t", "1"), x.db.Connect()
 			_, err := holder.Exec(t.Context(), "BEGIN; LOCK t IN SHARE MODE")
