@@ -3,9 +3,11 @@
 package bucket
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +19,35 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/test/kit/long"
 )
+
+// lags are the numbers of writes that a failover takes.
+var lags = []int{0, 1, 2, 3, 4, 6, 9, 14, 22, math.MaxInt}
+
+// TestFailoverAtEachRequest fails the database over before and after each request of a short run. The rest of each
+// story is drawn. The gate tries all requests only for a job that has a log and its sink in the database.
+func TestFailoverAtEachRequest(t *testing.T) {
+	for i := range uint64(8) {
+		s := setup{hasLog: i&1 != 0, isShared: i&2 != 0, spills: i&4 != 0}
+		t.Run(s.String(), func(t *testing.T) {
+			t.Parallel()
+			stride := long.Cases(5, 5, 1)
+			if s.spills { // such runs are slow
+				stride = long.Cases(15, 15, 1)
+			} else if s.hasLog && s.isShared {
+				stride = 1
+			}
+			for round := range cmp.Or(*seeds, uint64(long.Cases(1, 1, 5))) {
+				for point, points := 1, len(tell(t, s).requests); point <= points; point += stride {
+					r := rand.New(rand.NewPCG(round, i<<32|uint64(point)))
+					s := s
+					s.hasDir = r.IntN(2) == 0
+					s.failover = failover{point, lags[r.IntN(len(lags))], fates[r.IntN(len(fates))]}
+					tell(t, s)
+				}
+			}
+		})
+	}
+}
 
 // TestSynchronousStandbyNeedsNobody fails over at some requests. No start may be told that it goes back.
 func TestSynchronousStandbyNeedsNobody(t *testing.T) {
