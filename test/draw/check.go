@@ -72,8 +72,7 @@ func (r *run) compare(models map[string]*model, due func(*model) int64) error {
 		if err != nil {
 			return fmt.Errorf("read the output of %s: %w", o.From, err)
 		}
-		// A directory loses the files that a lagging bucket would repeat.
-		before, repeats := due(m), r.hasLostLag && d.directory == nil || d.AtLeastOnce || r.hasGoneBack && d.mirror == nil
+		before, repeats := due(m), r.mayHaveRepeats(o, d)
 		if d.mirror != nil {
 			if isWhole, err := r.checkMirror(o, d.mirror.look()); err != nil {
 				return fmt.Errorf("the output of %s %w", o.From, err)
@@ -94,6 +93,18 @@ func (r *run) compare(models map[string]*model, due func(*model) int64) error {
 		}
 	}
 	return nil
+}
+
+// mayHaveRepeats reports whether the manual lets an output repeat records.
+func (r *run) mayHaveRepeats(o Output, d *Destination) bool {
+	switch {
+	case d.AtLeastOnce:
+		return true
+	case r.releases.hasEvent("failover") && o.Name != Memory.Name: // all others can tell that the flow goes back
+		return r.hasAllowedRepeats
+	}
+	// A directory loses the files that a lagging bucket would repeat.
+	return r.hasLostLag && d.directory == nil || r.hasGoneBack && d.mirror == nil
 }
 
 func dueEvents(m *model, before int64) []Event {
@@ -245,7 +256,7 @@ func (r *run) checkRequests() error {
 	const forStart = 30
 	n := int64(r.bucket.Requests(blobtest.Put, blobtest.List, blobtest.Delete)) - r.bucketRefused.Load()
 	n -= r.packs.Load() + 2*r.logEntries.Load()
-	if most := 4*r.checkpoints.Load() + forStart*int64(r.starts); n > most {
+	if most := 4*r.checkpoints.Load() + forStart*int64(r.starts+r.failovers); n > most {
 		return fmt.Errorf("the bucket has had %d requests, want at most %d", n, most)
 	}
 	// Advancing event time is never idle, and state is written again when its epochs run out.

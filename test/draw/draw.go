@@ -72,6 +72,7 @@ func Draw(seed uint64, sinks []Sink) *Script {
 	d.drawOutputs(pick(d.r, sinks))
 	d.drawEvents()
 	d.drawQueues()
+	d.drawFailovers()
 	return d.Script
 }
 
@@ -104,8 +105,10 @@ func (d *drawing) drawEvents() {
 	} else if d.r.IntN(5) == 0 {
 		d.drawDamage()
 	}
-	slices.SortStableFunc(d.Events, func(a, b Occurrence) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(d.Events, byOccurrence)
 }
+
+func byOccurrence(a, b Occurrence) int { return cmp.Compare(a.At, b.At) }
 
 // drawTime returns the time of an event: among the records of a phase, at its end when the job is idle, or anywhere.
 func (d *drawing) drawTime() time.Duration {

@@ -84,6 +84,9 @@ func countRarePaths() int64 {
 
 // sample may keep an image of a checkpoint that has just been committed.
 func (r *run) sample(c stats.CheckpointRun) error {
+	if r.isShaken() { // the output may lack what the checkpoint counts on
+		return nil
+	}
 	kind := ofCheckpoint
 	if c.ID == 0 {
 		if r.isDamaged || !r.album.wants(ofCommit) || !r.isAtRest() ||

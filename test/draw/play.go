@@ -51,6 +51,7 @@ type run struct {
 	calmFrom    time.Duration // before this time, results may be delayed
 
 	history
+	databases
 	release         int
 	album           *album // nil in a fork
 	isFromSavepoint bool   // a fork that goes back, so a sink that needs rows gets them again
@@ -72,8 +73,9 @@ type run struct {
 
 // A history has what decides, besides the release, which output is right.
 type history struct {
-	hasGoneBack bool // to the savepoint
-	hasLostLag  bool // a disk was lost while the bucket was behind
+	hasGoneBack       bool // to the savepoint, or after a failover
+	hasLostLag        bool // a disk was lost while the bucket was behind
+	hasAllowedRepeats bool // as a remedy after a failover
 }
 
 // Play plays a script in virtual time, and fails the test with the script if a check fails. It returns the events that
@@ -187,6 +189,10 @@ func (r *run) prepare(sinks []Sink) (err error) {
 	for _, l := range r.Sources {
 		r.inputs[l.Name] = newInput(l)
 	}
+	r.bucket = blobtest.NewMemory()
+	if r.hasDatabase() {
+		sinks = append(sinks, r.openDatabases())
+	}
 	for _, o := range r.Outputs {
 		i := slices.IndexFunc(sinks, func(s Sink) bool { return s.Name == o.Name })
 		if i < 0 || r.models[o.From] == nil && o.isIn(0) {
@@ -195,11 +201,10 @@ func (r *run) prepare(sinks []Sink) (err error) {
 		r.destinations = append(r.destinations, sinks[i].Open(r.t, o.Words, &r.gate))
 	}
 
-	r.service.slowRead = 30 * time.Millisecond
+	r.service.refusesReturns, r.service.slowRead = r.hasDatabase(), 30*time.Millisecond
 	if r.Settings.Has("micro-batches") { // a longer read would end each batch
 		r.service.slowRead = 3 * time.Millisecond
 	}
-	r.bucket = blobtest.NewMemory()
 	r.bucket.Before(func(ctx context.Context, op blobtest.Op, name string) error {
 		if op == blobtest.Put && strings.HasPrefix(name, "log/") && r.bucketAway.Load() == 0 {
 			r.logEntries.Add(1)
@@ -259,7 +264,7 @@ func (r *run) play() error {
 // waitUntil lets time pass. If a start is refused because of repeats, it follows the remedy.
 func (r *run) waitUntil(at time.Duration) error {
 	for remedies := 0; r.process.await(at - sinceStart()); remedies++ {
-		if err := r.process.err; remedies > 2*len(r.Outputs) || !r.remedy(err) {
+		if err := r.process.err; remedies > 2*len(r.Outputs)+r.failovers || !r.remedy(err) {
 			return fmt.Errorf("the flow has ended: %v", err)
 		}
 		if err := r.start(); err != nil {
@@ -271,6 +276,8 @@ func (r *run) waitUntil(at time.Duration) error {
 
 func (r *run) remedy(err error) bool {
 	switch {
+	case err != nil && r.followFlags(err):
+		return true
 	case err == nil || !r.hasLostLag:
 		return false
 	case strings.Contains(err.Error(), "-allow-repeats") && !r.mayRepeat:
@@ -302,6 +309,8 @@ func (r *run) carryOut(e Line) error {
 		return r.noteHealed()
 	case "stop", "kill", "lose", "deploy", "refuse":
 		return r.restart(e)
+	case "failover":
+		return r.failOver(e)
 	case "fail":
 		r.service.mustFail.Store(true)
 		r.disturb(phaseTime)
@@ -412,7 +421,7 @@ func (r *run) stop(ask func()) error {
 	if !r.process.await(time.Minute) {
 		return errors.New("the flow does not end")
 	}
-	if err := r.process.err; r.remedy(err) || r.isStoppedInRestart(err) {
+	if err := r.process.err; r.remedy(err) || r.isStoppedInRestart(err) || r.isStoppedInFailover(err) {
 		if err := r.start(); err != nil {
 			return err
 		}

@@ -110,6 +110,15 @@ func (r *run) config(p *process) actors.Config {
 	if hasBucket(r.Settings) {
 		cfg.Bucket = &actors.Bucket{Store: link{r.bucket, p}, URL: bucketURL, AllowRepeats: r.mayRepeat}
 	}
+	if r.Settings.Has("database") {
+		cfg.Bucket.Store = r.connect(p)
+	}
+	if cfg.From != 0 {
+		cfg.Consent = r.consent
+	}
+	if cfg.Consent.Repeats && cfg.Bucket != nil {
+		cfg.Bucket.AllowRepeats = true
+	}
 	if r.Settings.Has("behind") {
 		cfg.Bucket.Lag = time.Minute
 	}
@@ -132,6 +141,7 @@ func (p *process) events() actors.Events {
 				return
 			}
 			p.committed.Store(c.ID)
+			r.noteCommitted(c.Savepoint)
 			p.noteMove()
 			p.offer(c)
 		},

@@ -40,7 +40,7 @@ const resumed = "resumed from "
 // fork returns a run that goes on from an image. All its input has arrived, and its work takes no time.
 func (r *run) fork(x *image) (*run, error) {
 	s := *r.releases
-	s.Settings = without(s.Settings, "bucket", "behind", "micro-batches", "encode", "paced", "fill")
+	s.Settings = without(s.Settings, "bucket", "behind", "micro-batches", "encode", "paced", "fill", "database", "apart")
 	if x.bucket != nil {
 		s.Settings = append(s.Settings, "bucket")
 	}

@@ -83,6 +83,7 @@ var effects = []string{
 	"snapshot.scrub", "snapshot.evacuate", "lead.rewrite-damaged",
 	"lead.commit", "lead.overlap", "lead.commit-falls-back", "snapshot.fold", resumed + ofCommit,
 	"commit to bucket",
+	"remedy -allow-repeats", "remedy -allow-gaps",
 	"acknowledged", "acknowledged with bucket", "acknowledged with behind", "acknowledged with hosts",
 	resumed + ofCheckpoint, resumed + ofSavepoint, resumed + ofHealed, resumed + ofLatest, resumed + "bucket",
 	"kill" + whenIdle, "stop" + whenIdle, "lose" + whenIdle, "savepoint" + whenIdle, "rescale" + whenIdle,
@@ -93,7 +94,8 @@ var effects = []string{
 func mayNotHappen(word string) bool {
 	return slices.Contains([]string{
 		"fail", "savepoint", "rescale", "move", "outage of-sink", "outage of-bucket", "kill point", "lose point",
-		"evicted", "damage", "damage flip", "damage delete", "damage stopped",
+		"evicted", "damage", "damage flip", "damage delete", "damage stopped", "failover of-store", "failover of-target",
+		inOneDatabase,
 	}, word)
 }
 
@@ -125,7 +127,7 @@ func addSink(to map[string]bool, l Line, settings Words) {
 
 // words returns all that a script has of the [Vocabulary].
 func (s *Script) words() map[string]bool {
-	all := map[string]bool{"evicted": s.Settings.Has("disk")}
+	all := map[string]bool{"evicted": s.Settings.Has("disk"), inOneDatabase: s.isInOneDatabase()}
 	for _, l := range s.Sources {
 		addWords(all, "Read", l.Words)
 		if l.Has("Idle") && len(s.Sources) > 1 {
@@ -163,7 +165,7 @@ func (s *Script) words() map[string]bool {
 // sink with each setting, an idle source with each option and setting, and the rare paths of the engine.
 func Vocabulary(sinks []Sink) []string {
 	flatten := func(choices [][]string) Words { return strings.Fields(strings.Join(slices.Concat(choices...), " ")) }
-	all := map[string]bool{"Serve": true, "evicted": true}
+	all := map[string]bool{"Serve": true, "evicted": true, inOneDatabase: true}
 	addWords(all, "Read", flatten(slices.Concat(sourceOptions, queueOptions)))
 	addWords(all, "Idle", without(flatten(slices.Concat(idleOptions, settingOptions)), "files", "lag"))
 	for verb := range idleWeights {
@@ -173,7 +175,8 @@ func Vocabulary(sinks []Sink) []string {
 		all[word] = true
 	}
 	addWords(all, "damage", flatten(damageOptions))
-	addWords(all, "set", flatten(workOptions))
+	addWords(all, "set", append(flatten(workOptions), "database", "apart"))
+	addWords(all, "failover", flatten(failoverOptions))
 	for _, v := range verbs {
 		addWords(all, v.name, flatten(v.options))
 	}

@@ -57,13 +57,21 @@ type Gate struct {
 	firstRefused atomic.Int64 // since the start of the run, in the present outage and process; 0 for never
 }
 
+// admits reports whether the gate is open, and otherwise counts a refused request.
+func (g *Gate) admits() bool {
+	if g.closed.Load() == 0 {
+		return true
+	}
+	g.refused.Add(1)
+	g.firstRefused.CompareAndSwap(0, int64(sinceStart()))
+	return false
+}
+
 // Serve serves HTTP in memory while the gate is open, and returns the URL.
 func (g *Gate) Serve(t *testing.T, h http.Handler) (url string) {
 	return dataflowtest.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
-		if err != nil || g.closed.Load() > 0 {
-			g.refused.Add(1)
-			g.firstRefused.CompareAndSwap(0, int64(sinceStart()))
+		if err != nil || !g.admits() {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}

@@ -17,8 +17,10 @@ import (
 type service struct {
 	awayUntil atomic.Int64 // since the start of the run
 	slowRead  time.Duration
-	mustFail  atomic.Bool  // the next read fails
-	failedAt  atomic.Int64 // since the start of the run
+	// refusesReturns says that sources which hear of checkpoints need consent to go back.
+	refusesReturns bool
+	mustFail       atomic.Bool  // the next read fails
+	failedAt       atomic.Int64 // since the start of the run
 }
 
 var errInjected = errors.New("the connection is lost")
@@ -149,13 +151,10 @@ func (s source) read(at *site, nodes map[string]node) {
 	var letters dataflow.Stream[dataflow.DeadLetter]
 	name, _ := at.names()
 	var all dataflow.Stream[Event]
-	switch opts := readOptions(s.Line, at, timeOf, &late, &letters); {
-	case s.Has("Queue"):
+	if s.Has("Queue") {
 		all = s.readQueue(at, &letters)
-	case s.Has("Committed"):
-		all = dataflow.Read(at.g, name, committingSource{s}, opts...)
-	default:
-		all = dataflow.Read(at.g, name, s, opts...)
+	} else {
+		all = dataflow.Read(at.g, name, s.connector(), readOptions(s.Line, at, timeOf, &late, &letters)...)
 	}
 	if s.Has("Retime") {
 		all = dataflow.Retime(all, at.part("times"), timeOf, s.Seconds("disorder"))
@@ -169,6 +168,18 @@ func (s source) read(at *site, nodes map[string]node) {
 		})
 	}
 	nodes[s.aside()] = node{stream: late}
+}
+
+// connector returns the source with the optional interfaces that its words call for.
+func (s source) connector() (c dataflow.Source[Event]) {
+	c = s
+	if s.Has("Committed") {
+		c = committingSource{s}
+	}
+	if s.service.refusesReturns && (s.Has("Committed") || s.Has("Acknowledge")) {
+		c = refusingSource{c}
+	}
+	return c
 }
 
 // readOptions returns the options of a source whose records have the type T.

@@ -115,7 +115,7 @@ func (r *run) mayHave(f stats.Finding, now time.Duration) bool {
 		isDamaged := func(id uint64) bool { return len(r.process.Store().Verify(id)) > 0 }
 		return r.hasEvent("damage") && slices.ContainsFunc(r.savepointList(), isDamaged)
 	case stats.RecurringRestarts:
-		return r.hasEvent("fail")
+		return r.hasEvent("fail") || r.hasEvent("failover")
 	}
 	return false
 }
