@@ -42,13 +42,13 @@ type Config struct {
 	// TolerateFailures is the number of checkpoints that may fail in a row before the attempt fails. Default 2;
 	// below zero none.
 	TolerateFailures int
-	// Retain is the number of complete checkpoints to keep, besides those that sinks need for a return. Default 3.
+	// Retain is the number of complete checkpoints to keep, besides any that sinks need for a return. Default 3.
 	Retain int
 	// From is the checkpoint, savepoint or kept commit to restore, 0 for the latest one.
 	From uint64
 	// FromLabel, if set, makes From act once for each label.
 	FromLabel string
-	// Consent is what the user accepts for the return to From. Connectors get it only while From is in effect.
+	// Consent allows repeats or gaps for the return to From. Connectors get it only while From is in effect.
 	Consent operator.Consent
 	// DropState allows a restore to discard the contents of a checkpoint that the flow cannot take over, see
 	// [restore.Error]. Discarded state starts empty. Discarded output that a sink had prepared but not committed is

@@ -9,9 +9,9 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// A store in a database may lose its latest commits in a failover. A start then resumes from what is left, and tells
-// the connectors that it goes back. Those in the same database have gone back with it. The others refuse, as they do
-// after any return, unless the user consents.
+// A store in a database may lose its latest commits in a failover. A start then resumes from the last one left, and
+// tells the connectors that it goes back. Those in the same database have gone back with it. The others refuse, as they
+// do after any return, unless the user consents.
 
 // keptOrLost returns [operator.Recovery.Kept], with a number for the commits that the store may have lost.
 func (p *prospect) keptOrLost() []uint64 {

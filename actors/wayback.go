@@ -15,10 +15,10 @@ import (
 
 // The way back
 //
-// Invariant: a number that is offered for lost output has passed the checks of a start, with the flags beside it.
+// Invariant: a number that is offered for lost output has passed the checks of a start, with the offered flags.
 //
 // A sink knows only the last commit in which it had output. That one may no longer be kept, and other sinks may have
-// later ones. So sinks report what they have, and the engine looks for a checkpoint or commit.
+// later ones. So sinks report their last commit, and the engine looks for a checkpoint or commit.
 
 // losses has the latest checkpoint in each destination that has lost output, by step.
 type losses map[string]uint64
@@ -128,7 +128,7 @@ func (w wayBack) candidates(ctx context.Context, latest *snapshot.Manifest) (bef
 		}
 		beforeID, firstID := w.search(ctx, base, s.Last)
 		if firstID != 0 && first == nil {
-			first, _ = w.at(ctx, base, firstID) // what cannot be read is not offered
+			first, _ = w.at(ctx, base, firstID) // an unreadable one is not offered
 		}
 		if beforeID != 0 {
 			before, _ = w.at(ctx, base, beforeID)

@@ -45,7 +45,7 @@ func newReturner(t *testing.T, isStandby bool) *returner {
 	return r
 }
 
-// acknowledging is a source that refuses a return, as that of a queue does.
+// acknowledging is a source that refuses a return, as a queue's does.
 type acknowledging struct {
 	operator.Source
 	site *operator.Site

@@ -11,7 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
-// findings are what sources and sinks report in their checks, besides errors.
+// findings are the results of the checks of sources and sinks, besides errors.
 type findings struct {
 	servers      map[string]operator.Primary // by step
 	awaitsSource bool                        // results must wait until the sources have confirmed their positions

@@ -15,7 +15,7 @@ func completeRemedies(errs []error, t operator.Trial) {
 			refusals, needs = append(refusals, e), needs.With(e.Needs)
 		}
 	}
-	// A user who has given a consent follows a remedy, perhaps because the latest checkpoint is lost.
+	// A start with a consent follows a remedy, perhaps because the latest checkpoint is lost.
 	isOptional := t.GoesBack && t.Consent == operator.Consent{}
 	for _, e := range refusals {
 		e.Needs, e.IsOptional = needs, isOptional

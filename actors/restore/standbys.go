@@ -11,7 +11,7 @@ import (
 // FailoverWarnings says where a failover of a database would break the guarantee of the flow. It uses the servers that
 // the connectors have named in [Restored.Check]. Store is the server that has the state, or zero.
 //
-// An asynchronous standby does no harm to what is in its own database, because all of that goes back together.
+// An asynchronous standby does no harm to the contents of its own database, because they go back together.
 func (r *Restored) FailoverWarnings(g *plan.Graph, store operator.Primary) (all []string) {
 	outside := func(db operator.Primary, matches func(*plan.Step) bool) string {
 		i := slices.IndexFunc(g.Steps, func(s *plan.Step) bool {

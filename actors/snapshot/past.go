@@ -13,10 +13,10 @@ import (
 // The past
 //
 // A destination that has lost commits gets their output again if the flow returns to the last commit that it has. So a
-// manifest names the earlier checkpoints and logs that such a return may need, and stores keep what the newest names.
+// manifest names the earlier checkpoints and logs that such a return may need, and stores keep the newest one's list.
 //
 // Invariant: the past of a checkpoint has only checkpoints and commits that have led to it. Each manifest derives its
-// past from that of the one before, so after a return the abandoned ones are simply missing.
+// past from the previous one, so after a return the abandoned ones are simply missing.
 //
 // Only another checkpoint shortens the past, and only time with output counts. So it lasts while the flow is stopped,
 // idle or refused. Nothing but a return reads it, and a release that does not know it deletes it.
@@ -29,10 +29,10 @@ const (
 )
 
 var (
-	// pastTime is ten minutes of lost commits, and some spans for those that follow until the loss is noticed.
+	// pastTime is ten minutes of lost commits, and some spans for later commits until the loss is noticed.
 	pastTime = failpoint.NewThreshold("snapshot.past-time", 15*time.Minute)
 	// pastBytes limits the logs, manifests and segments that only the past needs, in all stores of a job. It is enough
-	// for some thousand rows a second, and small beside the disk of a database that takes as many.
+	// for some thousand rows a second, and small compared with the disk of a database that takes as many.
 	pastBytes = failpoint.NewThreshold[int64]("snapshot.past-bytes", 512<<20)
 )
 
@@ -54,7 +54,7 @@ type Span struct {
 	State       int64 // bytes of the segments that the next span lacks
 }
 
-// A SpanEnd says what has happened between two checkpoints.
+// A SpanEnd describes the span between two checkpoints.
 type SpanEnd struct {
 	Last      uint64 // the latest durable commit, or 0
 	LogBytes  int64
@@ -69,7 +69,7 @@ func (p Past) Current() Span {
 	return p.Spans[len(p.Spans)-1]
 }
 
-// Next returns the past of the checkpoint m, which follows that of p.
+// Next returns the past of the checkpoint m, which follows p's checkpoint.
 func (p Past) Next(m *Manifest, end SpanEnd) Past {
 	spans := slices.Clone(p.Spans)
 	if n := len(spans); n > 0 {

@@ -220,7 +220,7 @@ func testFromOnce(t *testing.T) {
 	tc.finish("b", "x")
 }
 
-// TestSubmitWithConsent goes back beside the files of later checkpoints.
+// TestSubmitWithConsent goes back and keeps the files of later checkpoints.
 func TestSubmitWithConsent(t *testing.T) {
 	long.Gate(t)
 	simulate(t, testSubmitWithConsent)

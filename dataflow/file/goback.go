@@ -49,7 +49,7 @@ func listLines(lines []string) string {
 	return "\n  " + strings.Join(lines, "\n  ")
 }
 
-// checkOpen returns those of the files that were open at the restored checkpoint which the run must finish, or an error
+// checkOpen returns the open files of the restored checkpoint that the run must finish, or an error
 // if it cannot. If some of the files may be on other machines, it ignores a missing file that has no successor.
 func (s *sink) checkOpen(open []token, r operator.Recovery, mayBeElsewhere bool) (toFinish []token, _ error) {
 	var commands []string

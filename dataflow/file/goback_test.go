@@ -65,7 +65,7 @@ func TestRollGoesBack(t *testing.T) {
 	}
 }
 
-// TestGoesBackWithRepeats keeps all files, also those that were open at the checkpoint, and writes again beside them.
+// TestGoesBackWithRepeats keeps all files, even if they were open at the checkpoint, and writes new ones.
 func TestGoesBackWithRepeats(t *testing.T) {
 	for _, opts := range [][]WriteOption{nil, {Roll(1<<20, time.Hour)}} {
 		eachRig(t, func(t *testing.T, r *rig) {

@@ -6,7 +6,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
-// A Consent is what a user has accepted for one return to a checkpoint or commit, which they have named with -from. It
+// A Consent allows repeats or gaps for one return to a checkpoint or commit, which the user has named with -from. It
 // is zero in all other attempts.
 type Consent struct {
 	// Repeats lets a sink write output again that its destination already has.
@@ -38,7 +38,7 @@ func (c Consent) With(other Consent) Consent {
 }
 
 // Require returns nil if c includes need, and otherwise a permanent [ConsentError] for a start from restored. Cause
-// says what would be repeated or lost. Other is a further remedy, and may be empty.
+// names the repeated or lost records. Other is a further remedy, and may be empty.
 //
 // The user may not have chosen the return, and the later number in Kept may be no checkpoint, so the texts must not
 // speak of either. A [Checker] should return the error as it is, so that the engine can complete its remedy.
@@ -51,7 +51,7 @@ func (c Consent) Require(need Consent, restored uint64, cause, other string) err
 
 // A ConsentError refuses a start that lacks a consent.
 type ConsentError struct {
-	// Needs is the consent to start with. It includes what the user has given, and what other steps need.
+	// Needs is the consent to start with. It includes the given consent, and the needs of other steps.
 	Needs        Consent
 	Restored     uint64
 	Cause, Other string

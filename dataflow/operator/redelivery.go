@@ -47,7 +47,7 @@ type Repeater interface {
 }
 
 // Rewound returns the last number in Kept if the attempt resumes from an older checkpoint, and otherwise 0. A source
-// then lacks what it has acknowledged since, and a sink writes records again; see [Consent.Require].
+// then lacks the input acknowledged since, and a sink writes records again; see [Consent.Require].
 func (r Recovery) Rewound() (latest uint64) {
 	if n := len(r.Kept); n > 0 && r.Kept[n-1] > r.Restored {
 		return r.Kept[n-1]

@@ -23,7 +23,7 @@ type Site struct {
 	// Rereads has a label for each table of a [Rereader] that a user wants read again at this start. The source does so
 	// once for each label.
 	Rereads map[string]string
-	// Consent is what the user has accepted for this start.
+	// Consent allows repeats or gaps for this start.
 	Consent Consent
 	// Fill is the fill that a sink gets in this attempt, as of Restored.
 	Fill Fill

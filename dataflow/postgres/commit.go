@@ -314,7 +314,7 @@ func (c *commit) enter(_ context.Context, _ *pgx.Conn, p *commitPart) (isDue boo
 }
 
 // isConsented reports whether the ledger differs from the restored checkpoint in a way that the user has accepted. It
-// then gets that number. The consent is for what Claim has found, and not for what a later attempt has committed since.
+// then gets that number. The consent covers the commits that Claim has found, and none of a later attempt.
 func (c *commit) isConsented(p *commitPart) bool {
 	site, committed := p.sink.site, p.status.Committed
 	return c.checkpoint == site.Restored && (committed < p.previous && site.Consent.Gaps ||

@@ -14,13 +14,13 @@ import (
 // A lost future
 //
 // If the slot is gone, the flow has too few changes, and a reread adds the others. After a failover or a restore it may
-// have too many: those of transactions that the database has lost, and whose keys it will give out again.
+// have too many: rows of transactions that the database has lost, and whose keys it will give out again.
 //
 // Invariant: no effect of such a transaction is written to the new primary, unless the user has accepted that.
 //
 // A reader that finds this loss ends the attempt, because the latest commit may be from before it. If the state is in
 // the same database, it always is. Otherwise the check of the next start decides. Tables are read again, and their
-// results are held back meanwhile. Nothing takes back what was counted or appended, so that stops the job.
+// results are held back meanwhile. Nothing takes back counted or appended rows, so that stops the job.
 //
 // A sink may reach the new primary before the reader does. So each position names the start of the server on which it
 // is known to be valid, and a sink verifies the positions that name another; see [verifier].

@@ -55,7 +55,7 @@ func (r *reader) prepare() error {
 	return err
 }
 
-// leaveToCheck returns the error with which a reader ends after a loss, given that of its survey, or nil if it goes on.
+// leaveToCheck returns the error with which a reader ends after a loss, given its survey's error, or nil if it goes on.
 // The check of the next start knows the latest commit, which a remedy names, and which may be from before the loss.
 func (r *reader) leaveToCheck(refusal error) error {
 	switch {

@@ -13,7 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
 )
 
-// A verifier keeps a sink from building on what its database has lost.
+// A verifier keeps a sink from building on writes that its database has lost.
 //
 // A commit that a failover interrupts is repeated on the new primary. The ledger there may have all earlier output, and
 // yet the store may lack the record of this commit, or the source's tables the rows that it was computed from.

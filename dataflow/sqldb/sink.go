@@ -57,7 +57,7 @@ func (s *sink) Resource() string {
 
 func (s *sink) CommitCost() operator.CommitCost { return operator.Cheap }
 
-// NeedsPast is false for a table that a fill mends.
+// NeedsPast is false for a table that a fill repairs.
 func (s *sink) NeedsPast() bool { return s.key == nil || s.target.Others == 0 }
 
 func (s *sink) CommitGroup() string {

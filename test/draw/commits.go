@@ -101,7 +101,7 @@ func numberIn(name string, base int) uint64 {
 	return n
 }
 
-// checkLogs checks that each host has at most some files of commit logs, besides those of the past.
+// checkLogs checks that each host has at most some files of commit logs, besides the past.
 func (r *run) checkLogs(most int) error {
 	past := r.past()
 	for _, host := range []string{"", "host-2"} {

@@ -13,10 +13,10 @@ import (
 
 // A judge applies the rules of the package comment to the states of a subject's targets.
 type judge struct {
-	mayShowLost bool // the targets are elsewhere, and may have got what a failover has lost
+	mayShowLost bool // the targets are elsewhere, and may have got changes that a failover has lost
 	mayGoBack   bool // totals may return to an earlier state
 
-	// These are what remedies have allowed.
+	// Remedies have allowed these deviations.
 	repeats, gaps, recount bool
 
 	exactFrom int           // the first event to which repeats and gaps do not apply
@@ -81,7 +81,7 @@ func (j *judge) checkEnd(writes []write, target int) error {
 	return j.checkExcess(writes, target, s, j.mayShowLost || j.gaps)
 }
 
-// allow notes what a remedy allows.
+// allow notes the deviations that a remedy allows.
 func (j *judge) allow(r remedy) {
 	if r.has("-allow-gaps") && !r.rereads && !j.gaps {
 		j.gaps, j.had = true, []map[int]int{j.latest[totals].counts(), j.latest[appended].counts()}

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// A remedy is what an error tells a person to do.
+// A remedy is the instruction in an error.
 type remedy struct {
 	flags   []string // for the next start
 	rereads bool     // the message says that the flags read all tables again, which leaves no gap

@@ -180,7 +180,7 @@ func (p *pair) awaitSlot(r *trial) {
 	})
 }
 
-// holdBack keeps the last writes from the next primary, together with what the job makes of them.
+// holdBack keeps the last writes from the next primary, together with the job's results for them.
 func (p *pair) holdBack(r *trial) {
 	// A pause of the leader loses its commit of earlier writes, even with synchronized_standby_slots. With a
 	// synchronous standby that commit would hang, and keep the job from the write that is never committed.
@@ -239,7 +239,7 @@ func (p *pair) awaitWrites(r *trial, n int) {
 }
 
 // promote makes the next server the primary, and leads the route there. Connections to a silent primary stay open,
-// except those of the pooler.
+// except the pooler's.
 func (p *pair) promote() {
 	if p.standby == "restore" {
 		p.next.Configure(fmt.Sprintf("restore_command = 'cp %s/pg_wal/%%f %%p'", p.old.Dir), "hot_standby = off",

@@ -249,7 +249,7 @@ func (r *trial) look() {
 	}
 }
 
-// apply does what a message has asked for, as a person would: they stop all replicas, and start them with the remedy.
+// apply follows a message as an operator would: it stops all replicas, and starts them with the remedy.
 func (r *trial) apply(message string, x remedy) {
 	r.t.Helper()
 	if message != r.lastError {

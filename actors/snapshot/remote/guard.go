@@ -17,7 +17,7 @@ import (
 // Stores that go back in time
 //
 // A [blob.Fallible] store may lose its latest writes. A writer that went on would append behind a hole in the log, list
-// packs that are gone, or delete those that an older head still needs.
+// packs that are gone, or delete packs that an older head still needs.
 //
 // Invariant: a write of the owner takes effect only if the store has all its earlier writes.
 //
@@ -199,7 +199,7 @@ func (b *Bucket) explainLoss(ctx context.Context, err error) error {
 	return b.interrupted(blob.ErrLost)
 }
 
-// interrupted returns the error for a failed condition. The next attempt begins with what the store has, so it counts
+// interrupted returns the error for a failed condition. The next attempt begins with the store's state, so it counts
 // as an outage.
 func (b *Bucket) interrupted(cause error) error {
 	return operator.Unavailable(fmt.Errorf("write to %s: %w", b.url, cause))

@@ -222,7 +222,7 @@ func (b *Bucket) listEntries(ctx context.Context) (names []entryName, err error)
 	return names, err
 }
 
-// cutLog hands the entries before the head to Collect, except for those of its past. The caller holds mu.
+// cutLog hands the entries before the head to Collect, unless its past names them. The caller holds mu.
 func (w *Writer) cutLog() {
 	head, past := entryName{w.owner.generation, w.head.Version.Number}, w.head.past()
 	w.entries = slices.DeleteFunc(w.entries, func(n entryName) bool {

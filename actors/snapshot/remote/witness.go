@@ -65,8 +65,8 @@ func (b *Bucket) surveyDoubts(ctx context.Context, s *Survey) (err error) {
 	return err
 }
 
-// HasFailedOver reports whether another server has the store than at the latest survey. Then that survey and what was
-// read after it may be of two histories.
+// HasFailedOver reports whether another server has the store than at the latest survey. Then that survey and later
+// reads may be of two histories.
 func (b *Bucket) HasFailedOver(ctx context.Context) bool {
 	var before operator.Primary
 	b.update(func() { before = b.surveyed })

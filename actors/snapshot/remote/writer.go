@@ -160,7 +160,7 @@ func (w *Writer) publish(ctx context.Context, m *snapshot.Manifest, behind bool)
 	return nil
 }
 
-// retain returns the savepoints, and of the checkpoints before a number the latest n and those of a past.
+// retain returns the savepoints, and of the checkpoints before a number the latest n and any in a past.
 func retain(all []kept, before uint64, n int, past snapshot.Past) (keeps []kept) {
 	for _, k := range slices.Backward(all) {
 		switch v := k.Version; {

@@ -69,7 +69,7 @@ func TestStandbyWritesLostRows(t *testing.T) {
 
 	p = follow(p.said(), "to write that output again")
 	a.awaitAnswer(p, "SELECT n FROM copy ORDER BY n", "1 2 3 4")
-	add(p, "5", "1 2 3 4 5") // a start repeats only the last commit by itself
+	add(p, "5", "1 2 3 4 5") // a start without flags repeats only the last commit
 	p.kill()
 	a.do(restore)
 	p = follow(a.run(1, run), "to go on without that output")

@@ -66,7 +66,7 @@ func (t *Target) committed() uint64 {
 	return t.commits[len(t.commits)-1].checkpoint
 }
 
-// A destination also claims to be a Store, so that the outbox leaves it to the ledger what has been sent.
+// A destination also claims to be a Store, so that the outbox leaves the record of sent output to the ledger.
 type destination struct{ *Target }
 
 func (destination) CommitCost() operator.CommitCost           { return operator.Cheap }

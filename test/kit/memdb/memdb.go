@@ -38,7 +38,7 @@ func New(system string, objects *blobtest.Memory) *DB {
 	}
 }
 
-// Synchronize makes the standby synchronous. It changes only what the database says of itself.
+// Synchronize makes the standby synchronous. It changes only the description of the server.
 func (db *DB) Synchronize() {
 	db.mu.Lock()
 	defer db.mu.Unlock()

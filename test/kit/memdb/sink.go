@@ -53,7 +53,7 @@ func Rows[T any](db *DB, name string) ([]T, error) {
 	return all, nil
 }
 
-// Sink returns a sink that appends to a table, by the protocol of PostgreSQL's sink: a ledger says what is committed,
+// Sink returns a sink that appends to a table, by the protocol of PostgreSQL's sink: a ledger has the last commit,
 // a commit is repeated until a server answers, and the first one on each server is verified.
 func Sink[T any](c Conn, name string) dataflow.Sink[T] {
 	return outbox.Sink(&target{conn: c, name: name}, func(dst []byte, record *T) ([]byte, error) {
@@ -69,11 +69,11 @@ type target struct {
 	now  atomic.Pointer[attempt]
 }
 
-// An attempt is what a target knows during one attempt of the job.
+// An attempt is the state of a target during one attempt of the job.
 type attempt struct {
 	operator.Site
 	verified  int64         // the start of the server for which commits need no more verification
-	committed atomic.Uint64 // what the ledger had after the latest transaction
+	committed atomic.Uint64 // the ledger's checkpoint after the latest transaction
 }
 
 // The times between two tries of a request, and between two looks at the ledger.

@@ -52,7 +52,7 @@ postgresql:
   parameters: {unix_socket_directories: %[5]s}
 `
 
-// The health check is that of Patroni's haproxy.cfg.
+// The health check is the same as in Patroni's haproxy.cfg.
 const haproxyConfig = `global
   maxconn 200
 defaults

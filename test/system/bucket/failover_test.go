@@ -159,7 +159,7 @@ func TestLogWithHoleStarts(t *testing.T) {
 				x.lost = x.db.FailOver(x.db.WritesUntil(time.Now().Add(-200 * time.Millisecond)))
 				time.Sleep(100 * time.Millisecond)
 				p.kill()
-				x.hasDoubt = true // the hole is as good as one
+				x.hasDoubt = true // the hole counts as one
 				if err := x.checkStore(); !errors.Is(err, remote.ErrHole) {
 					x.t.Fatalf("the store has the damage %v, want a hole", err)
 				}

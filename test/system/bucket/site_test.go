@@ -33,7 +33,7 @@ type setup struct {
 	hasLog bool // the job commits between its checkpoints
 	hasDir bool // its state directory outlives a process
 	// isShared says that the sink is in the database, and the source can deliver again. Otherwise the sink is elsewhere,
-	// and the source discards what is acknowledged.
+	// and the source discards acknowledged input.
 	isShared      bool
 	spills        bool // the output of a commit does not fit into memory
 	isSynchronous bool
@@ -46,7 +46,7 @@ type failover struct {
 	fate  fate
 }
 
-// A fate is what a failover does to the leader.
+// A fate is the effect of a failover on the leader.
 type fate string
 
 const (
@@ -77,7 +77,7 @@ const (
 	firstRun            = 450 * time.Millisecond
 )
 
-// A site is what outlives the processes of such a job.
+// A site has all that outlives the processes of such a job.
 type site struct {
 	setup
 	t        *testing.T

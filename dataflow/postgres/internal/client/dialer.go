@@ -8,7 +8,7 @@
 // them. [Begin] and [Do] apply the settings to one transaction.
 //
 // A process has one [locator] for each database, which finds the primary, and ends the requests that will get no
-// answer. So a request that may take long needs no timeout of its own.
+// answer. So a request that may take long needs no separate timeout.
 package client
 
 import (

@@ -47,7 +47,7 @@ var facts = [...]string{
 // open transaction, and fill the server's log.
 type factSet [len(facts)]bool
 
-// inspect describes a primary, or returns [pgconn.ErrStandbyConnection]. It adds what the server refuses to the set.
+// inspect describes a primary, or returns [pgconn.ErrStandbyConnection]. It adds refused functions to the set.
 // Its queries begin with prefix, and work on a replication connection, too.
 func (lacks *factSet) inspect(ctx context.Context, conn *pgconn.PgConn, prefix string) (s sighting, err error) {
 	row, err := lacks.ask(ctx, conn, prefix)

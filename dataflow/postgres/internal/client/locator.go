@@ -58,7 +58,7 @@ func needsPrimary(config *pgx.ConnConfig) bool {
 		asksFor(config, pgconn.ValidateConnectTargetSessionAttrsReadWrite)
 }
 
-// arrange returns a configuration for each host, with that of the primary first if it is asked for. Of the addresses of
+// arrange returns a configuration for each host, with the primary's first if it is asked for. Of the addresses of
 // a name, one that has a connection comes first.
 func (l *locator) arrange(config *pgx.ConnConfig) []*pgx.ConnConfig {
 	config, lookUp := config.Copy(), config.LookupFunc

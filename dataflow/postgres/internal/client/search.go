@@ -85,7 +85,7 @@ func (l *locator) try(ctx context.Context, d *Dialer, config *pgx.ConnConfig, op
 }
 
 const (
-	// headStart is the time after which the other hosts are tried, too, if that of the primary has not answered.
+	// headStart is the time after which the other hosts are tried, too, if the primary has not answered.
 	headStart = 300 * time.Millisecond
 	// rivalWait is the time for which a new primary is held back, because another host may have a later one.
 	rivalWait = 2 * time.Second

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A sighting is a server that has answered as a primary. What it has not told is zero.
+// A sighting is a server that has answered as a primary. Unknown fields are zero.
 type sighting struct {
 	Identity
 	flushed int64 // the end of its WAL
@@ -47,7 +47,7 @@ type succession struct {
 const (
 	// formerWait is how long the present primary must be away before a former one takes its place.
 	formerWait = 2 * time.Minute
-	// restoreWait is the same for a server that has started anew at the address of the present primary.
+	// restoreWait is the same for a server that has restarted at the address of the present primary.
 	restoreWait = 30 * time.Second
 	// maxPast limits the memory of a process whose server restarts often.
 	maxPast = 64
@@ -63,7 +63,7 @@ func (u *succession) admit(s sighting, now time.Time) bool {
 	if wait == 0 {
 		return true
 	}
-	if now.Sub(u.lastRefusal) > formerWait { // nobody has looked for the present one meanwhile
+	if now.Sub(u.lastRefusal) > formerWait { // no search has looked for the present one meanwhile
 		u.firstRefusal = now
 	}
 	u.lastRefusal = now

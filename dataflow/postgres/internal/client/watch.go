@@ -148,7 +148,7 @@ func (l *locator) anyDialer() *Dialer {
 	return nil
 }
 
-// listStalled has those of the processes $1 that have ended, or have been idle for $2 seconds.
+// listStalled selects the processes in $1 that have ended, or have been idle for $2 seconds.
 const listStalled = `
 SELECT p FROM unnest($1::int4[]) p WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_stat_activity WHERE pid = p
 	AND (state LIKE 'idle%' AND state_change < now() - $2::float8 * interval '1 s') IS NOT TRUE)`

@@ -296,7 +296,7 @@ func TestLostSlotWithStateInDatabase(t *testing.T) {
 	p.wantNothingLostShown()
 }
 
-// The standby copies the slot on a connection of its own. If that copy followed a commit that the standby lacks, the
+// The standby copies the slot on a separate connection. If that copy followed a commit that the standby lacks, the
 // flow could not go on from the store.
 func TestSlotWaitsForStandby(t *testing.T) {
 	long.Gate(t)

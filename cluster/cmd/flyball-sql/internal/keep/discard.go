@@ -115,7 +115,7 @@ func (k *keeper) condemn(ctx context.Context, j *job, why string) error {
 	})
 }
 
-// endSenders ends the sessions that still have the slots $1, such as those of a process that was cut off.
+// endSenders ends the sessions that still have the slots $1, as after a process was cut off.
 const endSenders = `
 SELECT pg_terminate_backend(active_pid, 5000) FROM pg_replication_slots
 WHERE slot_name ~ $1 AND database = current_database() AND active`

@@ -148,7 +148,7 @@ func (d *database) dropJob(ctx context.Context, j *job) error {
 	return d.exec(ctx, dropSlots, j.slots())
 }
 
-// deleteState deletes what the runs of a job have made in the database, except its slot and the rows of its tables. It
+// deleteState deletes the objects that a job has made in the database, except its slot and the rows of its tables. It
 // needs no help from the state, which may be lost or on another machine.
 func (d *database) deleteState(ctx context.Context, j *job) error {
 	var states []string
