@@ -41,6 +41,7 @@ var facts = [...]string{
 	"('x' || left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8))::bit(32)::int4",
 	StartedSQL,
 	"pg_catalog.pg_current_wal_flush_lsn() - '0/0'",
+	"EXISTS (SELECT FROM pg_catalog.pg_get_replication_slots() WHERE slot_type = 'logical')",
 }
 
 // A factSet has the facts that a server refuses to tell. They are not asked for again, because the error would end an
@@ -70,7 +71,7 @@ func (lacks *factSet) inspect(ctx context.Context, conn *pgconn.PgConn, prefix s
 		return n
 	}
 	s.Identity = Identity{System: string(row[0]), Timeline: int32(number(row[1])), Started: number(row[2])}
-	s.flushed = number(row[3])
+	s.flushed, s.hasSlots, s.lacksSlots = number(row[3]), string(row[4]) == "t", string(row[4]) == "f"
 	return s, nil
 }
 

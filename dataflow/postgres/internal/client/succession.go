@@ -10,6 +10,14 @@ type sighting struct {
 	Identity
 	flushed int64 // the end of its WAL
 	host    string
+
+	hasSlots, lacksSlots bool // logical ones
+}
+
+// mayBeBackupOf reports whether s has lost something that a server had. A restart keeps both its WAL and its slots.
+func (s sighting) mayBeBackupOf(other sighting) bool {
+	hasLess := s.flushed != 0 && s.flushed < other.flushed || s.lacksSlots && other.hasSlots
+	return s.System == other.System && s.Timeline == other.Timeline && hasLess
 }
 
 // agree reports whether two values are equal, or one is unknown.
@@ -34,7 +42,7 @@ func (s sighting) succeeds(other sighting) bool {
 // A succession decides which server is the primary of a database. It has no clock, lock or I/O.
 //
 // The latest timeline wins. But a backup that is restored may have an earlier one, and then looks like a former primary
-// that has restarted, unless its WAL is shorter. Only time tells them apart: the present primary comes back, or not.
+// that has restarted, unless it lacks WAL or slots. Only time tells them apart: the present primary comes back, or not.
 // So every refusal ends. This is safe because sources, sinks and the store compare each server with their own history.
 type succession struct {
 	present sighting   // without a host if none is known
@@ -57,6 +65,7 @@ const (
 func (u *succession) admit(s sighting, now time.Time) bool {
 	if u.isPresent(s) {
 		u.present.flushed, u.firstRefusal, u.lastRefusal = max(u.present.flushed, s.flushed), time.Time{}, time.Time{}
+		u.present.hasSlots = s.hasSlots
 		return true
 	}
 	wait := u.waitFor(s)
@@ -73,9 +82,7 @@ func (u *succession) admit(s sighting, now time.Time) bool {
 // waitFor returns how long a server is refused while the present primary is away.
 func (u *succession) waitFor(s sighting) time.Duration {
 	wasLeft := s.Started != 0 && slices.ContainsFunc(u.past, s.is)
-	isRestored := slices.ContainsFunc(u.past, func(p sighting) bool {
-		return p.System == s.System && p.Timeline == s.Timeline && s.flushed != 0 && s.flushed < p.flushed
-	})
+	isRestored := slices.ContainsFunc(u.past, s.mayBeBackupOf)
 	switch {
 	case !agree(s.System, u.present.System), s.succeeds(u.present):
 		return 0

@@ -6,7 +6,12 @@ import (
 )
 
 func seen(host, system string, timeline int32, started, flushed int64) sighting {
-	return sighting{Identity{system, timeline, started}, flushed, host}
+	return sighting{Identity: Identity{system, timeline, started}, flushed: flushed, host: host, hasSlots: true}
+}
+
+func withoutSlots(s sighting) sighting {
+	s.hasSlots, s.lacksSlots = false, true
+	return s
 }
 
 // TestRefusals lets a server answer each second after a failover from a to b, while b is away.
@@ -25,6 +30,8 @@ func TestRefusals(t *testing.T) {
 		"restored to the same timeline":    {seen("b", "x", 2, 30, 100), 0},
 		"an old backup":                    {seen("b", "x", 1, 30, 100), 0},
 		"an old backup at the other host":  {seen("a", "x", 1, 30, 100), restoreWait},
+		"a backup with new WAL":            {withoutSlots(seen("b", "x", 1, 30, 550)), 0},
+		"the same at the other host":       {withoutSlots(seen("a", "x", 1, 30, 550)), restoreWait},
 		"a backup, or restarted by proxy":  {seen("b", "x", 1, 30, 550), restoreWait},
 		"a server that tells nothing":      {seen("a", "", 0, 0, 0), 0},
 		"the former primary":               {a, formerWait},
