@@ -52,6 +52,18 @@ func (d Database) Connect(ctx context.Context) (*pgx.Conn, error) {
 	return conn, err
 }
 
+// UsePrimary keeps a service's own connections on the primary that its flows use. It is a BeforeConnect for pgxpool:
+//
+//	config.BeforeConnect = postgres.UsePrimary
+//	pool, err := pgxpool.NewWithConfig(ctx, config)
+//
+// Without it, pgx takes the first host that answers, which may be a standby, or a former primary whose writes are lost.
+// With it, a connection breaks when its server is replaced or falls silent, and the pool opens another. Each new
+// connection costs a second login.
+func UsePrimary(ctx context.Context, config *pgx.ConnConfig) error {
+	return client.Steer(ctx, config, connectTimeout)
+}
+
 // anyHost returns a dialer for the first host that answers. Login is nil for a check, which waits for no refusal.
 func (d Database) anyHost(login *remote.Login) *client.Dialer {
 	return &client.Dialer{

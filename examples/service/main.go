@@ -112,7 +112,12 @@ func connect(ctx context.Context) (*pgxpool.Pool, error) {
 	if url == "" {
 		return nil, errors.New("set the variable DATABASE_URL, such as postgres://app@localhost/shop")
 	}
-	db, err := pgxpool.New(ctx, url)
+	config, err := pgxpool.ParseConfig(url)
+	if err != nil {
+		return nil, err
+	}
+	config.BeforeConnect = postgres.UsePrimary // handlers follow a failover, as the flow does
+	db, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
 		return nil, err
 	}

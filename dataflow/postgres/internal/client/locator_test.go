@@ -155,6 +155,45 @@ func TestFailover(t *testing.T) {
 	reach(t, proxied, backup)
 }
 
+// TestSteer opens connections as a pool does, while the former primary still takes writes.
+func TestSteer(t *testing.T) {
+	long.Gate(t)
+	t.Parallel()
+	a := pgserver.Start(t)
+	b := a.Standby("b")
+	connect := func(first, second, want *pgserver.Server) *pgx.Conn {
+		t.Helper()
+		config, err := pgx.ParseConfig("postgres://postgres@" + first.Address() + "," + second.Address() + "/postgres")
+		if err == nil {
+			err = Steer(t.Context(), config, time.Hour)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		conn, err := pgx.ConnectConfig(t.Context(), config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { HangUp(conn) })
+		var dir string
+		if err := conn.QueryRow(t.Context(), "SHOW data_directory").Scan(&dir); err != nil || dir != want.Dir {
+			t.Fatalf("reached the server in %s, want %s; %v", dir, want.Dir, err)
+		}
+		return conn
+	}
+
+	conn := connect(b, a, a)
+	b.Promote()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if _, err := conn.Exec(ctx, "SELECT pg_sleep(3600)"); !IsLost(err) || ctx.Err() != nil {
+		t.Fatalf("the request to the former primary has ended with %v", err)
+	}
+	HangUp(connect(a, b, b))
+	forget(dialerOf(a.Address() + "," + b.Address() + ofPrimary))
+	connect(a, b, b)
+}
+
 func TestLostRequests(t *testing.T) {
 	long.Gate(t)
 	t.Parallel()

@@ -30,13 +30,14 @@ func (k link) close() {
 	}
 }
 
-// try logs in at the only host of a configuration, and refuses a former primary.
-func (l *locator) try(ctx context.Context, d *Dialer, config *pgx.ConnConfig, open opener) (k link) {
-	c, isNeeded := config.Copy(), needsPrimary(config)
+// guard returns a copy of a configuration with one host, whose logins refuse a former primary. They store their socket
+// in latest, and in k if it is to be watched.
+func (l *locator) guard(d *Dialer, config *pgx.ConnConfig, k *link) (*pgx.ConnConfig, *atomic.Pointer[socket]) {
+	c, latest := config.Copy(), new(atomic.Pointer[socket]) // pgx also dials to cancel a request
+	isNeeded := needsPrimary(config)
 	if lacks := d.lacks.Load(); lacks != nil {
 		k.lacks = *lacks
 	}
-	var latest atomic.Pointer[socket] // pgx also dials to cancel a request
 	c.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := config.DialFunc(ctx, network, address)
 		if err != nil {
@@ -70,6 +71,12 @@ func (l *locator) try(ctx context.Context, d *Dialer, config *pgx.ConnConfig, op
 		}
 		return err
 	}
+	return c, latest
+}
+
+// try logs in at the only host of a configuration, and refuses a former primary.
+func (l *locator) try(ctx context.Context, d *Dialer, config *pgx.ConnConfig, open opener) (k link) {
+	c, latest := l.guard(d, config, &k)
 	k.err = d.logIn(ctx, c, func(c *pgx.ConnConfig) (err error) {
 		k.conn, err = open(ctx, c)
 		return err
