@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
 )
 
 // Counted tables
@@ -62,6 +63,10 @@ func (v *survey) judgeCounted(b *binding, t *position.Table, now position.Shape)
 	}
 
 	switch {
+	case hasKeys && !isAsked && now.OID != t.Shape.OID && v.hasBucket:
+		return x, v.requireGaps(fmt.Sprintf("table %s %s, as after the restore of a dump. If events have kept their "+
+			"keys, it can be read again", b.table.SQL, d.Broken),
+			fmt.Sprintf("if its keys start over, give step %q a new name", b.step))
 	case hasKeys && !isAsked && now.OID != t.Shape.OID:
 		return x, operator.Permanent(fmt.Errorf("table %s %s; if its keys start over, give step %q a new name. If "+
 			"events have kept their keys, %s", b.table.SQL, d.Broken, b.step, b.rereadRemedy()))
@@ -73,7 +78,7 @@ func (v *survey) judgeCounted(b *binding, t *position.Table, now position.Shape)
 		return x, b.stale(": " + gap)
 	case !hasKeys && accepts && (x.hasGap || t.Done):
 		return x.by(skip, cmp.Or(gap, "a user has accepted a gap")), nil
-	case v.lost != nil && !v.lost.needsSlot:
+	case v.lost != nil && !errors.Is(v.lost.error, wal.ErrImpassable): // only a reader finds that loss
 		return x, v.requireGaps(b.describeMissed(": "+gap), b.missedRemedy())
 	case x.hasGap:
 		return x, b.uncountable(": " + gap)

@@ -19,10 +19,7 @@ import (
 func (r *reader) prepare() error {
 	timeline := r.at.Timeline
 	all, p, err := r.inspect()
-	if r.lost != nil {
-		err = r.leaveToCheck(err)
-	}
-	if err != nil {
+	if err = r.leaveToCheck(err); err != nil {
 		return err
 	}
 	if r.lost == nil {
@@ -55,11 +52,11 @@ func (r *reader) prepare() error {
 	return err
 }
 
-// leaveToCheck returns the error with which a reader ends after a loss, given its survey's error, or nil if it goes on.
+// leaveToCheck returns the error with which a reader ends, given its survey's error, or nil if it goes on.
 // The check of the next start knows the latest commit, which a remedy names, and which may be from before the loss.
 func (r *reader) leaveToCheck(refusal error) error {
 	switch {
-	case r.lost.isFuture && r.hasBegun:
+	case r.lost != nil && r.lost.isFuture && r.hasBegun:
 		return operator.Unavailable(operator.Outdated(r.lost.Error()))
 	case needsConsent(refusal):
 		return errors.New(refusal.Error())

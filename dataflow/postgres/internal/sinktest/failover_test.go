@@ -5,6 +5,8 @@ package sinktest
 import (
 	"fmt"
 	"net/url"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -357,4 +359,27 @@ func TestStartWarnsOfAsynchronousStandby(t *testing.T) {
 	p.Exec("SELECT pg_reload_conf()")
 	p.await("SELECT bool_or(sync_state = 'sync') FROM pg_stat_replication")
 	check(p.inDatabase(), withSinkElsewhere, "synchronized_standby_slots")
+}
+
+// A dump has the state and the keys of the events, but its tables have other OIDs.
+func TestRestoredDumpWithStateInDatabase(t *testing.T) {
+	p := newPair(t)
+	cfg := p.inDatabase()
+	j := start(t, cfg, p.count(postgres.AutoReread()))
+	p.awaitCounts(j)
+	dump := filepath.Join(t.TempDir(), "dump.sql")
+	must(t, exec.Command(pgserver.Program(t, "pg_dump"), "-f", dump, p.primary.URL()).Run())
+	p.addEvent(lostCustomer)
+	p.awaitCounts(j)
+
+	restored := pgserver.Start(t)
+	pgserver.SQL(t, restored.URL(), "CREATE TABLE other ()")
+	must(t, exec.Command(pgserver.Program(t, "psql"), "-Xq", "-f", dump, restored.URL()).Run())
+	p.primary.Crash()
+	p.switchTo(restored)
+	p.addEvent(2)
+	err := j.wait()
+	wantPermanent(t, err, "is another table")
+	p.awaitCounts(start(t, withRemedy(t, cfg, err), p.count(postgres.AutoReread())))
+	p.wantNothingLostShown()
 }
