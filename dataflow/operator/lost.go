@@ -2,8 +2,9 @@ package operator
 
 import "errors"
 
-// StateLost marks the refusal of a start whose state is missing, or older than the output of the flow. A program that
-// can compute all its state again may then start over. The error is [Permanent], or nil for nil.
+// StateLost marks the refusal of a start whose state is missing, older than the output of the flow, or of another
+// history than its database. A program that can compute all its state again may then start over. The error is
+// [Permanent], or nil for nil.
 //
 // It is for the engine and the built-in connectors, and may change in any release.
 func StateLost(err error) error {

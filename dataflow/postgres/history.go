@@ -52,8 +52,8 @@ func (v *survey) checkHistory() error {
 		if err != nil {
 			return err
 		}
-		lost := futuref("it is on timeline %d, and the flow has read timeline %d; if it is a former primary, name "+
-			"the present one in the URL", id.Timeline, at.Timeline)
+		lost := futuref("it is on timeline %d, and the flow has read timeline %d; if it is a former primary, start "+
+			"the present one, and name that in the URL", id.Timeline, at.Timeline)
 		lost.isDoubtful = slot != nil // a backup has none
 		return lost
 	case position.LSN(id.XLogPos) < max(at.LSN, at.Seen):

@@ -102,10 +102,10 @@ func (v *survey) accept(err error) error {
 		return v.requireGaps(v.lost.Error()+notices+"; all tables must be read again", "")
 	}
 	remedy := "to read all tables again, start with -reread all" + labelRemedy("each table", v.tables...)
-	if !v.lost.isDoubtful {
-		remedy += autoRemedy()
+	if v.lost.isDoubtful { // a program that can compute its state again loses nothing on the wrong server
+		return operator.StateLost(fmt.Errorf("%s; %s%s", v.lost.Error(), remedy, notices))
 	}
-	return operator.Permanent(fmt.Errorf("%s; %s%s", v.lost.Error(), remedy, notices))
+	return operator.Permanent(fmt.Errorf("%s; %s%s%s", v.lost.Error(), remedy, autoRemedy(), notices))
 }
 
 // rereadRemedy says how to read a table again.

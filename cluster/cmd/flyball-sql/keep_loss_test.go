@@ -171,6 +171,31 @@ func TestKeepThroughRestore(t *testing.T) {
 	a.want(countSlots, "1")
 }
 
+// TestKeepReturnsToFormerPrimary loses the promoted standby for good, and starts on the server that it had replaced.
+func TestKeepReturnsToFormerPrimary(t *testing.T) {
+	t.Parallel()
+	first := pgserver.Start(t)
+	a := adminOf(t, first.URL(), ordersSQL)
+	second := first.Standby("second")
+	a.url = "postgres://postgres@" + first.Address() + "," + second.Address() + "/postgres"
+	a.live("revenue -state state").stop()
+	first.Stop() // which sends all WAL
+	second.Promote()
+	a.conn = a.session("")
+	p := a.live("-state state")
+	a.do("INSERT INTO orders (city, price) VALUES ('Lost', 1)", callWait)
+	p.stop()
+
+	second.Stop()
+	first.Start()
+	a.conn = a.session("")
+	p = a.start(a.keep("-state state"))
+	p.awaitText("discarding the state")
+	a.awaitAnswer(p, "SELECT state FROM flyball_keep.status", "live")
+	a.follows("revenue_live", "TABLE revenue")
+	a.want(countSlots, "1")
+}
+
 // TestKeepAfterPromotion starts before a promotion, and has to read the tables again. It does not take the removal of
 // its job after another one for a loss.
 func TestKeepAfterPromotion(t *testing.T) {
