@@ -62,7 +62,7 @@ func (s *sink) enter(ctx context.Context, c *conn, checkpoint uint64, b outbox.B
 		return nil, err
 	}
 	if id == entryID(s.site.State, s.site.Step) {
-		defer func() { s.entered = min(e.checkpoint, checkpoint) }()
+		defer func() { s.entered = &receipt{c, id, min(e.checkpoint, checkpoint)} }()
 	}
 
 	switch {

@@ -93,25 +93,25 @@ func (e entry) isExcused(restored, previous uint64, c operator.Consent) bool {
 	return e.checkpoint > restored && c.Repeats || e.checkpoint < previous && c.Gaps
 }
 
-// checkLedger ends the attempt if the ledger has lost a commit. Without new output no transaction would notice.
-func (s *sink) checkLedger(ctx context.Context, c *conn) {
-	committed := s.committed.Load()
-	if committed == 0 || s.site.Fail == nil {
-		return
-	}
-	// An error is left to the next check. Returning it would close the connection, and give up its lock.
-	_ = c.try(ctx, func() error {
-		e, err := readEntry(ctx, c, entryID(s.site.State, s.site.Step), "")
-		if err != nil {
-			if found, err := c.describe(ctx, c, ledger); err != nil || found.columns != nil {
+// A receipt says that the ledger has had a checkpoint, or a later one.
+type receipt struct {
+	conn       *conn // that has committed it
+	id         string
+	checkpoint uint64
+}
+
+// isLost reports whether the ledger has gone back since. An outage is left to the next call, and to commits.
+func (r *receipt) isLost(ctx context.Context) bool {
+	var e entry
+	err := r.conn.try(ctx, func() (err error) {
+		if e, err = readEntry(ctx, r.conn, r.id, ""); err != nil {
+			if found, problem := r.conn.describe(ctx, r.conn, ledger); problem == nil && found.columns == nil {
 				return nil
 			}
 		}
-		if e.checkpoint < committed {
-			s.site.Fail(operator.Unavailable(errors.New(lacks(s.target.Table, committed))))
-		}
-		return nil
+		return err
 	})
+	return err == nil && e.checkpoint < r.checkpoint
 }
 
 func lacks(table string, lost uint64) string {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"database/sql"
+	"errors"
 	"fmt"
 	"time"
 
@@ -50,12 +51,15 @@ func (s *sink) occupy(ctx context.Context, isNew bool) error {
 		}
 	}
 
-	attempt := s.attempt
+	attempt, fail := s.attempt, s.site.Fail
 	go func() {
 		defer c.release()
 		for attempt.Err() == nil {
 			_ = c.try(attempt, func() error { return hold(attempt) }) // commits report an outage
-			s.checkLedger(attempt, c)
+			// Without new output, no transaction would notice a lost commit.
+			if r := s.committed.Load(); r != nil && fail != nil && r.isLost(attempt) {
+				fail(operator.Unavailable(errors.New(lacks(s.target.Table, r.checkpoint))))
+			}
 			select {
 			case <-attempt.Done():
 			case <-time.After(presencePause):

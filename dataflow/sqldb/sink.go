@@ -29,8 +29,8 @@ type sink struct {
 	isOpening bool   // a fill begins in this attempt, and the ledger does not know that yet
 	claimed   uint64 // the checkpoint in the ledger; if that moves on by itself, a later attempt runs
 
-	entered   uint64        // the checkpoint that the ledger has at least, once the open transaction commits
-	committed atomic.Uint64 // the same for the latest transaction that has committed
+	entered   *receipt                // of the open transaction, or of an earlier one
+	committed atomic.Pointer[receipt] // of the latest transaction of the attempt, or nil
 }
 
 var _ interface {
@@ -71,6 +71,8 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 	commits, c := newConn(s.target.Database, login), newConn(s.target.Database, login)
 	context.AfterFunc(ctx, commits.release)
 	s.attempt, s.site, s.outage, s.commits, s.aside = ctx, site, remote.NewOutageFor(site.WaitFor), commits, c
+	s.entered = nil
+	s.committed.Store(nil)
 	defer c.release()
 	err := c.do(ctx, s.outage, func() (err error) {
 		s.encoder, _, err = s.inspect(ctx, c)
