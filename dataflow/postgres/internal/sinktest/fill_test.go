@@ -338,7 +338,7 @@ func TestCheckChangesNothing(t *testing.T) {
 	trial := operator.Trial{Step: "out", State: db.Value("SELECT DISTINCT state FROM flyball_ledger")}
 	must(t, checker.Check(t.Context(), trial))
 	trial.IsOwner = true
-	wantPermanent(t, checker.Check(t.Context(), trial), "resume from the latest checkpoint")
+	wantPermanent(t, checker.Check(t.Context(), trial), "has the output of step \"out\" up to checkpoint 1")
 }
 
 // TestIdleConnections counts the connections of many sinks.
