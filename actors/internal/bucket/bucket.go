@@ -228,7 +228,8 @@ func (t *Tier) localOf(store *snapshot.Store, from uint64) remote.Local {
 	l := remote.Local{
 		Identity: snapshot.Identity{Flow: t.job.Graph.Flow}, From: from, AllowRepeats: t.cfg.AllowRepeats,
 		Place: "the state directory " + t.job.Dir, Discard: "move that directory away",
-		IsCache: t.job.IsTemp && len(t.job.Graph.CostlySinks()) == 0, // such sinks are in no database
+		// With a lag, output is ahead of the store. Costly sinks are in no database.
+		IsCache: t.job.IsTemp && t.cfg.Lag == 0 && len(t.job.Graph.CostlySinks()) == 0,
 	}
 	if store != nil {
 		l.Generation = store.Generation()
