@@ -52,6 +52,10 @@ func (j *Job) Run(ctx context.Context) (err error) {
 		if errors.Is(o.Err, ErrHandedOver) {
 			return o.Err
 		}
+		if o.Err == nil && o.Outgrown == nil && ctx.Err() == nil && leaveStore(j) {
+			j.cfg.Logger.Warn("a failover may have taken the flow's last commit, restarting", "attempt", number)
+			continue
+		}
 		if o.Err == nil {
 			return j.outgrownError(o)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/memdb"
 )
 
 // lags are the numbers of writes that a failover takes.
@@ -139,6 +140,55 @@ func TestFailoverAfterStop(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestFailoverAtLastCommit loses the end of a flow while its process still runs. That must not report success.
+func TestFailoverAtLastCommit(t *testing.T) {
+	run := func(x *site) {
+		x.start(actors.Config{}).finish()
+		x.checkOutput()
+	}
+	for i, lag := range []int{1, 1, 2, 2, 6, 6} {
+		s := setup{hasLog: i&1 != 0, isShared: true, failover: failover{lag: lag, fate: lives}}
+		t.Run(s.String(), func(t *testing.T) {
+			t.Parallel()
+			for i, request := range inSite(t, s, run).requests {
+				if request == "commit out, done" {
+					s.point = i + 1
+				}
+			}
+			if inSite(t, s, run).lost != lag {
+				t.Errorf("the failover has not taken %d writes", lag)
+			}
+		})
+	}
+}
+
+// TestFailoverUnderLaggingCopies loses the mark that the store is behind. Only the temporary directory has the state
+// that fits the output.
+func TestFailoverUnderLaggingCopies(t *testing.T) {
+	t.Parallel()
+	inSite(t, setup{}, func(x *site) {
+		lagging := func() actors.Config {
+			return actors.Config{Bucket: &actors.Bucket{Store: memdb.Cheap{Conn: x.db.Connect(nil)}, Lag: time.Minute}}
+		}
+		x.source.staysOpen.Store(true)
+		p := x.start(lagging())
+		time.Sleep(firstRun / 2)
+		p.halt()
+
+		p = x.start(lagging())
+		time.Sleep(x.interval / 2)
+		claimed := x.db.Writes()
+		time.Sleep(x.interval)
+		if x.db.FailOver(claimed) == 0 {
+			x.t.Fatal("the failover has taken nothing")
+		}
+		time.Sleep(time.Minute)
+		x.source.staysOpen.Store(false)
+		p.finish()
+		x.checkOutput()
+	})
 }
 
 // withoutGuard is the store as release 0.6.0 sees it.
