@@ -89,7 +89,11 @@ func TestBehindAnotherDisk(t *testing.T) {
 			}
 			return nil
 		})
-		w.start("").checkpoints(3).kill()
-		w.start(first.dir).refuses("-allow-repeats")
+		second := w.start("").checkpoints(3)
+		second.kill()
+		w.start(first.dir).refuses("-allow-repeats", "run with the flow's latest state directory")
+		w.bucket.Before(nil)
+		w.start(second.dir).finish()
+		w.checkExact()
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/blob/blobtest"
+	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -31,6 +32,16 @@ func (w *world) checkUnchanged(before map[string][]byte) {
 }
 
 func withoutBucket(c *actors.Config) { c.Bucket = nil }
+
+// withNewSink returns a world that has the same bucket, and no output yet.
+func (w *world) withNewSink() *world {
+	other := *w
+	other.out = dataflowtest.NewCollected[count]()
+	return &other
+}
+
+// takeNewPrefix gives later processes an empty bucket.
+func (w *world) takeNewPrefix() { w.bucket = blobtest.NewMemory() }
 
 // TestErrorIsNoEmptyBucket lets each request of a start fail in turn, at once or by its silence.
 func TestErrorIsNoEmptyBucket(t *testing.T) {
@@ -77,16 +88,34 @@ func TestForeignBucket(t *testing.T) {
 	})
 }
 
-// TestBothHaveGoneOn keeps the state that a flow has gathered without its bucket.
+// TestBothHaveGoneOn keeps the state that a flow has gathered without its bucket, and follows each remedy.
 func TestBothHaveGoneOn(t *testing.T) {
-	simulate(t, func(w *world) {
-		p := w.start("").checkpoints(2)
-		p.halt()
-		w.start("").checkpoints(1).halt()
-		w.start("").checkpoints(1).halt()
-		w.start(p.dir, withoutBucket).checkpoints(2).halt()
-		w.start(p.dir).refuses("another run has gone on", "move that directory away")
-	})
+	for remedy, keepsDir := range map[string]bool{"move that directory away": false, "name a new prefix": true} {
+		t.Run(remedy, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				p := w.start("").checkpoints(2)
+				p.halt()
+				onBucket := w
+				if keepsDir { // the output of the abandoned run does not count
+					onBucket = w.withNewSink()
+				}
+				onBucket.start("").checkpoints(1).halt()
+				onBucket.start("").checkpoints(1).halt()
+				w.start(p.dir, withoutBucket).checkpoints(2).halt()
+				w.start(p.dir).refuses("another run has gone on", remedy)
+
+				if keepsDir {
+					w.takeNewPrefix()
+				} else if err := os.Rename(p.dir, p.dir+".old"); err != nil {
+					w.t.Fatal(err)
+				}
+				w.start(p.dir).finish()
+				if n := w.repeats(); n > 0 == keepsDir {
+					w.t.Errorf("%d records are repeated", n)
+				}
+			})
+		})
+	}
 }
 
 func TestBucketIsAddedLater(t *testing.T) {
@@ -206,7 +235,13 @@ func TestHeadsAreMissing(t *testing.T) {
 		for _, name := range names {
 			w.bucket.Set(name, nil)
 		}
-		w.start("").refuses("none in checkpoints/")
+		w.start("").refuses("none in checkpoints/", "the flow's state directory", "to start over, name a new prefix")
+
+		anew := w.withNewSink()
+		anew.takeNewPrefix()
+		anew.start("").finish()
+		anew.checkExact()
+
 		w.start(p.dir).finish()
 		w.checkExact()
 	})
