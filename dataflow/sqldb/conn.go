@@ -102,9 +102,14 @@ func (c *conn) release() {
 }
 
 // try calls f once with the connection open. An error closes it, which rolls its transaction back.
-func (c *conn) try(ctx context.Context, f func() error) (err error) {
+func (c *conn) try(ctx context.Context, f func() error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	return c.tryLocked(ctx, f)
+}
+
+// tryLocked is try for a caller that holds mu.
+func (c *conn) tryLocked(ctx context.Context, f func() error) (err error) {
 	if time.Since(c.used) > mostIdle {
 		c.close()
 	}

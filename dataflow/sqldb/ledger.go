@@ -100,10 +100,16 @@ type receipt struct {
 	checkpoint uint64
 }
 
-// isLost reports whether the ledger has gone back since. An outage is left to the next call, and to commits.
+// isLost reports whether the ledger has gone back since. An outage is left to the next call, and to commits. It does
+// not wait for a commit under way, which reads the ledger itself, and may outlast the session that has the job's lock.
 func (r *receipt) isLost(ctx context.Context) bool {
+	if !r.conn.mu.TryLock() {
+		return false
+	}
+	defer r.conn.mu.Unlock()
+
 	var e entry
-	err := r.conn.try(ctx, func() (err error) {
+	err := r.conn.tryLocked(ctx, func() (err error) {
 		if e, err = readEntry(ctx, r.conn, r.id, ""); err != nil {
 			if found, problem := r.conn.describe(ctx, r.conn, ledger); problem == nil && found.columns == nil {
 				return nil

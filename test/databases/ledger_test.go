@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -365,7 +366,7 @@ func testRename(t *testing.T, d *database) {
 	j.await(d, allKept, "1|a 2|b 3|c").await(d, allItems, "1|a 2|b 3|c")
 }
 
-// TestHungServer checks that the sink gives up a connection that is open but dead, and one that has been idle.
+// TestHungServer checks that the sink gives up a connection that is open but dead, and one that the server has ended.
 func TestHungServer(t *testing.T) {
 	long.Only(t)
 	t.Parallel()
@@ -380,11 +381,39 @@ func TestHungServer(t *testing.T) {
 	server.Thaw()
 	j.await(d, allItems, "1|a 2|b")
 
-	d.pool.SetMaxOpenConns(1) // the only other connection holds the job's lock
-	j.await(d, "SELECT count(*) FROM information_schema.processlist WHERE db = DATABASE()", "2")
+	for _, id := range otherSessions(d) {
+		d.exec("KILL " + id)
+	}
 	in.add(item{3, "c"})
 	if stats := j.await(d, allItems, "1|a 2|b 3|c").Stats(); stats.Restarts() > 0 {
 		t.Error("the flow has restarted")
+	}
+}
+
+// otherSessions returns the IDs of the flow's sessions.
+func otherSessions(d *database) []string {
+	d.pool.SetMaxOpenConns(1)
+	ids, err := d.rows("SELECT id FROM information_schema.processlist WHERE db = DATABASE() AND id <> CONNECTION_ID()")
+	must(d.t, err)
+	return strings.Fields(ids)
+}
+
+// TestLongCommitKeepsLock lets a commit take longer than the server keeps an idle session.
+func TestLongCommitKeepsLock(t *testing.T) {
+	long.Only(t)
+	t.Parallel()
+	d := newMySQL(t, broker.Start(t, broker.MariaDB).Address)
+	d.exec(itemsTable)
+	in := &feed[item]{records: []item{{1, "a"}}}
+	j := start(t, newState(t), appending(in, d.Database)).await(d, allItems, "1|a")
+	d.exec("CREATE TRIGGER slow_item BEFORE INSERT ON items FOR EACH ROW DO SLEEP(20)",
+		"CREATE TRIGGER slow_entry BEFORE UPDATE ON flyball_ledger FOR EACH ROW DO SLEEP(20)")
+
+	before := otherSessions(d)
+	in.add(item{2, "b"})
+	j.await(d, allItems, "1|a 2|b")
+	if after := otherSessions(d); len(before) != 2 || !slices.Equal(before, after) {
+		t.Errorf("the flow had the sessions %s, and has %s", before, after)
 	}
 }
 
