@@ -331,13 +331,21 @@ func TestRestoredVolume(t *testing.T) {
 	const slot = "SELECT confirmed_flush_lsn FROM pg_replication_slots"
 	before := f.Value(slot)
 	f.start()
-	f.awaitFailure("check: ", "other transactions", "-reread all")
+	f.awaitFailure("check: ", "other transactions", "-allow-gaps")
+	f.opts = append(f.opts, postgres.AutoReread())
+	f.start()
+	refusal := f.awaitFailure("check: ", "has counted or appended rows", "-allow-gaps")
 	if after := f.Value(slot); after != before {
 		t.Errorf("the slot has moved from %s to %s", before, after)
 	}
 
-	f.opts = append(f.opts, postgres.AutoReread())
+	_, remedy, _ := strings.Cut(refusal, "start with ")
+	if _, err := fmt.Sscanf(remedy, "-from %d -allow-gaps", &f.config.From); err != nil {
+		t.Fatal(err)
+	}
+	f.config.Consent.Gaps = true
 	f.start()
+	f.config.From, f.config.Consent.Gaps = 0, false
 	f.awaitBoth("*")
 	if n := f.count("log", "gap"); n != 1 {
 		t.Errorf("%d gaps", n)

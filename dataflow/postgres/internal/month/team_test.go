@@ -279,8 +279,7 @@ func (m *team) belongings() (lines []string) {
 	return lines
 }
 
-var remedy = regexp.MustCompile(
-	`-reread [a-z]+|-drop-state|\b(SET lock_timeout|INSERT INTO) .*`)
+var remedy = regexp.MustCompile(`-reread [a-z]+|-drop-state|-from \d+( -allow-[a-z]+)+|\bSET lock_timeout .*`)
 
 // remedies returns the flags and statements in the errors that a command has printed.
 func remedies(said string) (found []string) {
