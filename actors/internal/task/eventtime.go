@@ -13,14 +13,25 @@ import (
 // inputTime is the event time of one input.
 type inputTime struct {
 	watermark, own operator.Timestamp // see [channel.Mark]
+	final          operator.Timestamp // the last watermark before the end, once the input has ended
 	isReference    bool               // it has no event times, and holds none back; see [plan.Graph.IsReference]
+}
+
+// newInputTime returns the event time of an input that has sent nothing.
+func newInputTime() inputTime {
+	return inputTime{watermark: operator.MinTimestamp, own: operator.MinTimestamp, final: operator.MinTimestamp}
 }
 
 // hasEnded reports whether no more records will come.
 func (i *inputTime) hasEnded() bool { return i.watermark == operator.MaxTimestamp }
 
 // advance records a watermark. A lower one than before has no effect.
-func (i *inputTime) advance(at operator.Timestamp) { i.watermark = max(i.watermark, at) }
+func (i *inputTime) advance(at operator.Timestamp) {
+	if at == operator.MaxTimestamp && !i.hasEnded() {
+		i.final = i.watermark
+	}
+	i.watermark = max(i.watermark, at)
+}
 
 // rebase makes the input start again from the watermark of its task, behind the barrier of a new assignment. The
 // sender may have got records or splits from another task that was not as far, and announces its event time again.
@@ -36,8 +47,9 @@ type merger struct {
 	last      int                // index of the input that has last held it back, and most likely still does
 }
 
-// merge sets the watermark to the lowest one of the inputs, and reports whether it has risen. Event time ends only with
-// the last input, even if that is reference data.
+// merge sets the watermark to the lowest one of the inputs, and reports whether it has risen. Once all have ended, it
+// takes the highest of their final watermarks, so that the order of their ends changes no result. It never ends event
+// time: the task does that after its last input, even if that is reference data.
 func (m *merger) merge(inputs []*input) (risen bool) {
 	low := operator.MaxTimestamp
 	for n := range inputs {
@@ -51,10 +63,15 @@ func (m *merger) merge(inputs []*input) (risen bool) {
 		}
 	}
 	if low == operator.MaxTimestamp {
-		return false
+		low = m.watermark
+		for _, in := range inputs {
+			if !in.joins && !in.time.isReference {
+				low = max(low, in.time.final)
+			}
+		}
 	}
-	m.watermark = low
-	return true
+	risen, m.watermark = low > m.watermark, low
+	return risen
 }
 
 // splitTime derives the watermark of a split whose records are out of order by a limited time. The watermark

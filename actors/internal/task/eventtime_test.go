@@ -11,7 +11,7 @@ import (
 // newInputs returns inputs that have sent nothing.
 func newInputs(n int) (all []*input) {
 	for range n {
-		all = append(all, &input{time: inputTime{watermark: operator.MinTimestamp}})
+		all = append(all, &input{time: newInputTime()})
 	}
 	return all
 }
@@ -40,6 +40,15 @@ func TestMergeWatermarks(t *testing.T) {
 		}},
 		{"an end beside reference data is not the end of event time", start, []step{
 			{0, 50, start, false}, {1, reference, 50, true}, {0, end, 50, false},
+		}},
+		{"the earlier input ends first", start, []step{
+			{0, 50, start, false}, {1, 70, 50, true}, {0, end, 70, true}, {1, end, 70, false},
+		}},
+		{"the earlier input ends last", start, []step{
+			{0, 50, start, false}, {1, 70, 50, true}, {1, end, 50, false}, {0, end, 70, true},
+		}},
+		{"no input has had a watermark", start, []step{
+			{0, end, start, false}, {1, end, start, false},
 		}},
 		{"it continues from a checkpoint", 100, []step{
 			{0, 50, 100, false}, {1, 60, 100, false}, {0, 200, 100, false}, {1, 150, 150, true},

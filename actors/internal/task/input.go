@@ -29,7 +29,7 @@ type input struct {
 // AddInput adds an input channel. The task must not have started.
 func (t *Task) AddInput(in *channel.In) {
 	in.Number, in.Queued = len(t.inputs), &t.queued
-	added := &input{In: in, time: inputTime{watermark: operator.MinTimestamp, own: operator.MinTimestamp}}
+	added := &input{In: in, time: newInputTime()}
 	added.isTable = t.isTable(in.Port)
 	added.time.isReference = t.env.Plan.Graph.IsReference(t.Vertex.In[in.Port].Step)
 	if added.isTable { // event time does not wait for it
@@ -96,8 +96,11 @@ func (t *Task) processItem(in *input, d channel.Delivery) error {
 		in.time.advance(operator.MaxTimestamp)
 		t.commitTime.read(&d.Mark)
 		in.completeness = d.Mark.Barrier.Completeness
+		if err := t.mergeWatermarks(); err != nil {
+			return err
+		}
 		if t.anyInput(func(in *input) bool { return !in.joins && !in.time.hasEnded() }) {
-			return t.mergeWatermarks()
+			return nil
 		}
 		return t.chain.finish(t.inputCompleteness(), operator.BadRows{})
 	}
