@@ -14,6 +14,8 @@ type (
 	Waiting struct {
 		Captured uint64
 		IsUrgent bool // an [operator.Urger] asks, so the commit is not paced, and a checkpoint may take its place
+		// IsAwaited says only that an [operator.Awaiter] has read input whose results a client waits for.
+		IsAwaited bool
 	}
 	// Lagging tells the leader how far a source is behind its input.
 	Lagging struct {

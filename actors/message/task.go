@@ -141,6 +141,7 @@ type (
 		Waits        []Wait
 		Uncommitted  time.Duration // age of the oldest output that the barrier commits; 0 for none
 		Written      int64         // records that its sinks have written since the latest durable barrier
+		Read         int64         // records that its source has emitted since the barrier before
 	}
 	// Unsent has the key groups of a task whose rows a step has yet to emit for a fill.
 	Unsent struct {

@@ -31,7 +31,7 @@ func CommitGroups(g *plan.Graph, m *snapshot.Manifest, store StoreCheck) (groups
 		previous, _ := previousOutput(m, s.Name)
 		o := operator.Output{
 			Step: s.Name, Sink: sink, Tokens: m.TokensOf(s.Name), Previous: previous, Fill: FillOf(m, s.Name),
-			MayQueue: m.HasQueued(s.Name), Verify: verify,
+			IsHeld: isHeld(m.Step(s.Name)), MayQueue: m.HasQueued(s.Name), Verify: verify,
 		}
 		if i := slices.IndexFunc(m.Progress, func(p snapshot.Progress) bool { return p.Step == s.Name }); i >= 0 {
 			o.Progress = m.Progress[i].Data
@@ -48,6 +48,10 @@ func CommitGroups(g *plan.Graph, m *snapshot.Manifest, store StoreCheck) (groups
 		groups = append(groups, CommitGroup{o})
 	}
 	return groups
+}
+
+func isHeld(sink snapshot.StepRecord) bool {
+	return sink.IsIncomplete || sink.Fill != 0 && !sink.IsLast
 }
 
 // HasWork reports whether there is anything to commit: tokens, or a part of a fill.

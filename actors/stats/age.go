@@ -165,6 +165,7 @@ func (j *judge) findAging() {
 	if gap := j.Commits.CurrentGap(); gap > 0 && j.Commits.KeptOpen == nil {
 		due = min(due, gap)
 	}
+	due = max(due, j.Commits.Amplification.Pause)
 	endsLoad := len(j.Holds) > 0 && j.Checkpoints.InProgress != 0 && j.Checkpoints.Pending < MinStand
 	isDue := due > 0 && j.Past.OutputAged >= 2*due+MinStand && !endsLoad
 	isStuck := j.Checkpoints.Pending >= MinStand && j.Past.OutputAged >= MinStand && !j.Commits.Oldest.IsZero() &&

@@ -23,6 +23,8 @@ type Commits struct {
 	// Gap is the time between commits that the governor has last decided on, and Limit the reason.
 	Gap   time.Duration
 	Limit governor.CommitLimit
+	// Amplification is the reason for longer pauses.
+	Amplification Amplification
 
 	Completed int64         // commits in the log
 	Last      uint64        // number of the latest one
@@ -50,6 +52,8 @@ func (c Commits) CurrentGap() time.Duration {
 	switch {
 	case !c.AreBetweenCheckpoints():
 		return 0
+	case c.Amplification.Pause > 0:
+		return c.Amplification.Pause
 	case c.Limit == "" || c.Limit == governor.LimitedByGap: // Gap may still be the wait for the first commit
 		return c.Least
 	}
@@ -70,7 +74,9 @@ func (c Commits) Pace(goal, interval time.Duration) string {
 }
 
 func (c Commits) describeUsualPace(goal, interval time.Duration) string {
-	switch {
+	switch a := c.Amplification; {
+	case a.Pause > 0:
+		return fmt.Sprintf("every %v, or when a client waits, to limit the writes of %q", roughly(a.Pause), a.Step)
 	case c.AreBetweenCheckpoints():
 		return c.describeGap(goal, interval)
 	case c.Obstacle == "":

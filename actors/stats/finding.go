@@ -135,6 +135,7 @@ const (
 	CannotTakeOver    // the same, and it has the trouble Private
 	LimitedIntake     // the governor of a task narrows its windows for a goal, and the source Other waits for them
 	Yields            // the backlog of a task steps aside: [Governed.YieldsTo]
+	Amplified         // a sink has the [Commits.Amplification]
 
 	endOfKinds
 )
@@ -201,4 +202,5 @@ const (
 	CauseStale             Cause = "stale"              // results keep growing older
 	CauseStandby           Cause = "standby"            // another process leads the job
 	CauseYield             Cause = "yield"              // a backlog gets only the time that live work leaves
+	CauseAmplification     Cause = "amplification"      // a table changes far more than its input
 )

@@ -16,6 +16,9 @@ const minLatencies = 100
 // If the job commits between checkpoints, the latency until the commit decides. Its tasks aim at only a part of the
 // goal, so their conflicts do not count while the whole is met.
 func (j *judge) findMissedGoals() {
+	if j.Commits.Amplification.Pause > 0 { // the job misses the goal on purpose
+		return
+	}
 	var committed time.Duration // p99; 0 if it is unknown or does not count
 	if c := &j.Commits; c.AreBetweenCheckpoints() && c.Recent.Records() >= minLatencies {
 		committed = time.Duration(c.Recent.Quantile(0.99) * float64(time.Second))

@@ -113,6 +113,7 @@ var rules = []func(*judge){
 	(*judge).findHolders,
 	(*judge).findLag,
 	(*judge).findTroubles,
+	(*judge).findAmplification,
 	(*judge).findCheckpointTrouble,
 	(*judge).findRooms,
 	(*judge).findRisk,

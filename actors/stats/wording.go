@@ -333,6 +333,7 @@ var wordings = [endOfKinds]wording{
 	LongFiring:    {CauseGoal, goalTitle, longFiringText},
 	LimitedIntake: {CauseGoal, plain("the governor's limit"), intakeText},
 	Yields:        {CauseYield, yieldTitle, yieldText},
+	Amplified:     {CauseAmplification, titled("%q changes far more than its input"), amplifiedText},
 	GoalConflict:  {CauseGoal, goalTitle, goalConflictText},
 	HighLatency:   {CauseGoal, titled("%q misses the latency goal"), highLatencyText},
 	LateCommits:   {CauseGoal, plain("its commits miss the latency goal"), lateCommitsText},

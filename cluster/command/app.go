@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/node"
 	"github.com/flyball-stream/flyball/dataflow"
 )
@@ -51,6 +52,7 @@ type app struct {
 	custom       []*cli.Command   // from Options.Commands
 	isDriven     bool             // by a Driver, which describes its runs itself
 	mends        func(error) bool // as in Driver
+	observes     func(stats.Job)  // the same
 
 	// Flags of single commands.
 	rootFlags      rootFlags

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/script"
 )
 
@@ -23,6 +24,8 @@ type Driver struct {
 	// Mends reports whether the driver removes the cause of an error itself. A standby that cannot take over for such an
 	// error returns it from [Host.Run], and does not try again. Mends may be nil.
 	Mends func(error) bool
+	// Observe is called now and then with the stats of the script that runs. It must be fast, and may be nil.
+	Observe func(stats.Job)
 	// Run executes the command. Ctx ends when the program is interrupted.
 	Run func(ctx context.Context, h Host, args []string) error
 }
@@ -45,7 +48,7 @@ func (a *app) driverCommand(d Driver) *cli.Command {
 		Action: func(ctx context.Context, cmd *cli.Command) error {
 			ctx, done := a.interruptible(ctx)
 			defer done()
-			a.isDriven, a.mends = true, d.Mends
+			a.isDriven, a.mends, a.observes = true, d.Mends, d.Observe
 			return d.Run(ctx, driverHost{a, cmd}, cmd.Args().Slice())
 		},
 	}

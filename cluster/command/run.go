@@ -99,6 +99,9 @@ func (a *app) run(ctx context.Context, cmd *cli.Command) error {
 	c.Observe = func(s stats.Job, now time.Time) {
 		expansion.observe(s, now)
 		picture.add(s, now)
+		if a.observes != nil {
+			a.observes(s)
+		}
 		if !a.settings.Quiet {
 			a.out.show(report.Line(pace.Observe(s, now), a.out.width()-1))
 		}

@@ -10,6 +10,15 @@ type Loader interface {
 	TablesAt(offset []byte) TableStatus
 }
 
+// A TableLoader is a [Loader] with one split, whose tables may be complete while others are not.
+//
+// It is for the engine and the built-in connectors, and may change in any release.
+type TableLoader interface {
+	// CompleteAt returns the steps directly behind the source whose records add up to a complete table at an offset.
+	// It is called like TablesAt.
+	CompleteAt(offset []byte) (steps []string)
+}
+
 // A TableStatus says whether the tables of a [Loader] are complete. The zero value means that they are.
 type TableStatus struct {
 	IsLoading bool

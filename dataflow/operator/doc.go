@@ -31,9 +31,10 @@
 //
 //   - source: [Buffered], [CachedLister], [Catcher], [Checker], [Committer], [Describer], [Endless], [Forgetter],
 //     [Keeper], [Loader], [Located], [Omitter], [Pacer], [Poller], [Pruner], [Redeliverer], [Rereader], [Reserver],
-//     [ResourceReader], [Restorer], [Resumer], [Rewinder], [SplitDescriber], [Starter], [Unordered], [Verifier]
-//   - reader: [Acknowledger], [Advancer], [Continuer], [Reopener], [Urger], [WatermarkHolder], and a method
-//     Origin() Origin
+//     [ResourceReader], [Restorer], [Resumer], [Rewinder], [SplitDescriber], [Starter], [TableLoader], [Unordered],
+//     [Verifier]
+//   - reader: [Acknowledger], [Advancer], [Awaiter], [Continuer], [Reopener], [Urger], [WatermarkHolder], and a
+//     method Origin() Origin
 //   - sink: [Backlogger], [Buffered], [Checker], [Claimer], [CommitCoster], [Describer], [Expirer], [Forgetter],
 //     [GroupCommitter], [GroupMember], [Keeper], [Ledgered], [Located], [Progressor], [Repeater], [ResourceWriter],
 //     [Sharded], [Starter], [TokenChecker]

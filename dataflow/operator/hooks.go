@@ -65,11 +65,13 @@ var hooks = []hook{
 	{reflect.TypeFor[Resumer](), RoleSource},
 	{reflect.TypeFor[Rewinder](), RoleSource},
 	{reflect.TypeFor[SplitDescriber](), RoleSource},
+	{reflect.TypeFor[TableLoader](), RoleSource},
 	{reflect.TypeFor[Unordered](), RoleSource},
 	{reflect.TypeFor[Verifier](), RoleSource},
 
 	{reflect.TypeFor[Acknowledger](), RoleReader},
 	{reflect.TypeFor[Advancer](), RoleReader},
+	{reflect.TypeFor[Awaiter](), RoleReader},
 	{reflect.TypeFor[Continuer](), RoleReader},
 	{reflect.TypeFor[Reopener](), RoleReader},
 	{reflect.TypeFor[Urger](), RoleReader},

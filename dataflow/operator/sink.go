@@ -248,6 +248,8 @@ type Output struct {
 	Fill Fill
 	// Superseded is the Fill that the checkpoint had when it was taken. It is set only if Fill.IsFirst.
 	Superseded Fill
+	// IsHeld says that the step's results are held back, so its destination lacks some input before the checkpoint.
+	IsHeld bool
 	// MayQueue lets a [Backlogger] return before the output is sent. Otherwise it must send its backlog, too.
 	MayQueue bool
 	// IsLast says that the attempt ends with this checkpoint.

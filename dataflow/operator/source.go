@@ -247,6 +247,14 @@ type Urger interface {
 	Urgent() bool
 }
 
+// An Awaiter is a reader that knows when a client waits for the results of its records.
+//
+// It is for the engine and the built-in connectors, and may change in any release.
+type Awaiter interface {
+	// Awaited is called after each Read. If it returns true, no pause for paced sinks delays the commit of the batch.
+	Awaited() bool
+}
+
 // A Pacer is a source whose readers are [Urger]s. The command plan names the cost of
 // their checkpoints.
 type Pacer interface {

@@ -43,6 +43,8 @@ type Batch struct {
 	Fill operator.Fill
 	// Superseded is as in [operator.Output].
 	Superseded operator.Fill
+	// IsHeld is as in [operator.Output].
+	IsHeld bool
 	// Verify is as in [operator.Output].
 	Verify func(ctx context.Context, at operator.Primary) (isSettled bool, err error)
 	// Progress was saved for these pieces by an earlier call of Send, or is nil. It may be older than the last save.

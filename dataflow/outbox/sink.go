@@ -233,7 +233,10 @@ func (s *sink) send(ctx context.Context, checkpoint uint64, outputs []operator.O
 
 // batch returns the pieces of an output that may not have been sent, and the function to call when they have.
 func (s *sink) batch(ctx context.Context, checkpoint uint64, o operator.Output) (Batch, func() error, error) {
-	b := Batch{To: s.to, Previous: o.Previous, Fill: o.Fill, Superseded: o.Superseded, Verify: o.Verify, files: s.files}
+	b := Batch{
+		To: s.to, Previous: o.Previous, Fill: o.Fill, Superseded: o.Superseded, IsHeld: o.IsHeld, Verify: o.Verify,
+		files: s.files,
+	}
 	pieces, spilled, err := s.piecesOf(o.Tokens)
 	if err != nil {
 		return b, nil, err

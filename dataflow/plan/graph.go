@@ -223,6 +223,8 @@ type Step struct {
 
 	// OnRefused is the policy for records that the service of a sink refuses: [Fail] or [Drop].
 	OnRefused OnError
+	// IsPaced says that the flow commits less often if the sink writes far more records than the sources read.
+	IsPaced bool
 }
 
 // RowInputs returns the inputs on which a fill may bring rows to the step.

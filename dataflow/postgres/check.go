@@ -31,7 +31,7 @@ func (s *sink) Check(ctx context.Context, t operator.Trial) error {
 			for _, text := range plan.Warnings() {
 				t.Warn(text)
 			}
-			err = ledger.Audit(ctx, conn, plan.Table.Schema, t.Warn)
+			err = ledger.Audit(ctx, conn, s.ledgerSchema(plan.Table.Schema), t.Warn)
 		}
 		if err != nil {
 			return err
@@ -63,7 +63,7 @@ type check struct {
 }
 
 func (c *check) run(ctx context.Context, conn *pgx.Conn) (err error) {
-	c.entry = ledger.Entry{Schema: c.plan.Table.Schema, Flow: c.Flow, State: c.State, Step: c.Step}
+	c.entry = ledger.Entry{Schema: c.sink.ledgerSchema(c.plan.Table.Schema), Flow: c.Flow, State: c.State, Step: c.Step}
 	if c.status, err = c.entry.Status(ctx, conn); err != nil {
 		return err
 	}
@@ -174,5 +174,5 @@ func (c *check) tokens(ctx context.Context, conn *pgx.Conn) (*apply.Plan, ledger
 	if err != nil {
 		return nil, c.entry, operator.Permanent(errOtherService)
 	}
-	return planPiece(ctx, conn, piece, c.entry, c.Restored, 0, true)
+	return c.sink.planPiece(ctx, conn, piece, c.entry, c.Restored, 0, true)
 }

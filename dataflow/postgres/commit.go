@@ -154,7 +154,7 @@ func createIndexes(ctx context.Context, conn *pgx.Conn, parts []commitPart) erro
 // planRecords gives a part its records. Those from before a fill are left out if their table does not take them.
 func (c *commit) planRecords(ctx context.Context, conn *pgx.Conn, p *commitPart, all []outbox.Piece, slot int) error {
 	site, isSuperseded := p.sink.site, p.isSuperseded()
-	plan, entry, err := planPiece(ctx, conn, all[0], p.entry, c.checkpoint, slot, isSuperseded)
+	plan, entry, err := p.sink.planPiece(ctx, conn, all[0], p.entry, c.checkpoint, slot, isSuperseded)
 	if isSuperseded && isUnfit(err) {
 		return nil
 	}
@@ -203,7 +203,7 @@ func isUnfit(err error) bool { return operator.IsPermanent(err) && !errors.Is(er
 // planPiece returns the plan and the row of the ledger for which a piece of a checkpoint was written. They may be
 // others than those of today's flow. The plan is nil if the piece is committed, and its table has changed since. With
 // checks, the table must also take new rows from the user.
-func planPiece(
+func (s *sink) planPiece(
 	ctx context.Context, conn *pgx.Conn, piece outbox.Piece, entry ledger.Entry, checkpoint uint64, slot int,
 	checks bool,
 ) (*apply.Plan, ledger.Entry, error) {
@@ -214,7 +214,7 @@ func planPiece(
 	}
 	plan, err := apply.CachedPlan(ctx, conn, layout, slot)
 	if err == nil {
-		entry.Schema = plan.Table.Schema
+		entry.Schema = s.ledgerSchema(plan.Table.Schema)
 	}
 	if err == nil && checks {
 		err = plan.Check(ctx, conn)
@@ -289,7 +289,11 @@ func (c *commit) begin(ctx context.Context, conn *pgx.Conn, parts []commitPart) 
 			p.entry.QueueAdvance(&advances, c.checkpoint)
 		}
 	}
-	advances.Queue("SET LOCAL lock_timeout = 0")
+	if slices.ContainsFunc(parts, func(p commitPart) bool { return p.sink.dynamic.Yields }) {
+		queueYielding(&advances, c.batches, writes)
+	} else {
+		advances.Queue("SET LOCAL lock_timeout = 0")
+	}
 	return writes, conn.SendBatch(ctx, &advances).Close()
 }
 

@@ -5,7 +5,10 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
 )
 
-var _ operator.Loader = (*source)(nil)
+var _ interface {
+	operator.Loader
+	operator.TableLoader
+} = (*source)(nil)
 
 // TablesAt implements [operator.Loader]. The tables are complete between two transactions, if all have been read.
 func (s *source) TablesAt(offset []byte) operator.TableStatus {
@@ -19,4 +22,22 @@ func (s *source) TablesAt(offset []byte) operator.TableStatus {
 		status.BadRows = operator.BadRows{Count: at.BadRows, Example: *example}
 	}
 	return status
+}
+
+// CompleteAt implements [operator.TableLoader] for the command keep, whose views must not wait for each other's tables.
+// The results of other flows always show one moment.
+func (s *source) CompleteAt(offset []byte) (steps []string) {
+	if !s.readsMarks() {
+		return nil
+	}
+	at, err := s.decode(offset)
+	if err != nil || at.Open != 0 {
+		return nil
+	}
+	for step, t := range at.Tables {
+		if !t.IsLoading() && t.Bad.Count == 0 {
+			steps = append(steps, step)
+		}
+	}
+	return steps
 }

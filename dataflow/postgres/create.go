@@ -59,7 +59,7 @@ func (s *sink) draftTarget(ctx context.Context, conn *pgx.Conn, at operator.Site
 	}
 
 	// A new table would lack the rights and indexes of a lost one, and the rows that were appended to it.
-	status, err := ledger.Entry{Schema: d.schema, State: at.State, Step: at.Step}.Status(ctx, conn)
+	status, err := ledger.Entry{Schema: s.ledgerSchema(d.schema), State: at.State, Step: at.Step}.Status(ctx, conn)
 	if catalog.SQLState(err) == "42501" { // the check of the ledger names the privilege
 		return &d, nil
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/dynamic"
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
 )
 
@@ -103,6 +104,7 @@ func (d Dynamic[R]) Write(s dataflow.Stream[R], name string, to Target, opts ...
 // WriteTable is like the function [WriteTable].
 func (d Dynamic[R]) WriteTable(t dataflow.Table[R, R], name string, to Target, opts ...dataflow.Option) {
 	updates := dataflow.Publish(t, name)
+	opts = append(slices.Clip(opts), func(s *plan.Step) { s.IsPaced = d.Yields })
 	sink := d.newSink(updates.Graph(), name, to)
 	key, _ := d.fields()
 	sink.key = &schema.Key{Fields: key}

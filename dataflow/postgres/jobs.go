@@ -23,7 +23,7 @@ func (r *reader) nextJob() func() error {
 	if r.requests.hasNew.Load() {
 		return r.takeRequests
 	}
-	if r.withdrawal != "" && r.monitor.hasCheckpoint.Load() {
+	if len(r.withdrawals) > 0 && r.monitor.hasCheckpoint.Load() {
 		return r.withdraw
 	}
 	if !r.at.Loading && r.horizon.xid == "" {

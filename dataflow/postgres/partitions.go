@@ -11,26 +11,17 @@ import (
 // A partitionWatch is the state of the checks of partitioned tables in a session. The stream does not report that a
 // partition is attached, detached, dropped or truncated.
 type partitionWatch struct {
-	tables  []*binding
-	marks   *binding     // of marksTable, or nil
-	due     time.Time    // of the next check
-	checked position.LSN // the end of the WAL before the latest check for a mark
+	tables []*binding
+	due    time.Time // of the next check
 }
-
-// marksTable is the table into which the procedure flyball_wait of flyball-sql inserts a row. Once a complete result
-// has that mark, the caller relies on it to have all that had committed before.
-const marksTable = "flyball_keep.marks"
 
 // partitionPause is the shortest time between two periodic checks. An idle reader has its turn once a second.
 const partitionPause = 750 * time.Millisecond
 
 func watchPartitions(all []*binding) (w partitionWatch) {
 	for _, b := range all {
-		switch {
-		case b.table.Kind == 'p':
+		if b.table.Kind == 'p' {
 			w.tables = append(w.tables, b)
-		case b.table.SQL == marksTable:
-			w.marks = b
 		}
 	}
 	return w
@@ -68,26 +59,6 @@ func (r *reader) checkPartitions() error {
 func hasPartitions(s *position.Shape, all []catalog.Partition) bool {
 	differs := func(p catalog.Partition) bool { return s.Files[p.OID] != p.File || s.Links[p.OID] != p.Link }
 	return len(all) == len(s.Files) && !slices.ContainsFunc(all, differs)
-}
-
-// checkBeforeMark checks the partitions if the current change inserts a mark that no earlier check covers.
-//
-// Invariant: the position passes a mark only after a check that began after the mark's commit. That check sees each
-// change of partitions from before the mark. The reread that it causes is thus in the position before the mark is, and
-// holds all results back. A snapshot that has marks is incomplete until the stream has passed them, too.
-func (r *reader) checkBeforeMark(b *binding, kind byte) error {
-	w := &r.stream.partitions
-	if b != w.marks || kind != 'I' || len(w.tables) == 0 || r.stream.commit < w.checked {
-		return nil
-	}
-	end, err := catalog.Flushed(r.session.ctx, r.session.conn) // before the check takes its snapshots
-	if err == nil {
-		err = r.checkPartitions()
-	}
-	if err == nil {
-		w.checked = end
-	}
-	return err
 }
 
 // checkOrigin schedules a reread if the current change is of a partition that has come and gone between two checks.

@@ -142,17 +142,17 @@ func (r *reader) publish(all []*binding, p *catalog.Publication) (_ *catalog.Pub
 			return nil, err
 		}
 	}
-	r.withdrawal = p.Withdraw(tables)
+	r.withdrawals = p.Withdraw(tables)
 	return p, nil
 }
 
-// withdraw removes the tables that the flow no longer reads from the publication. Until a checkpoint without them is
-// durable, an earlier release may take over again and need their changes.
+// withdraw removes a table that the flow no longer reads from the publication. Until a checkpoint without it is
+// durable, an earlier release may take over again and need its changes.
 func (r *reader) withdraw() error {
-	statement := r.withdrawal
-	r.withdrawal = ""
+	statement := r.withdrawals[0]
+	r.withdrawals = r.withdrawals[1:]
 	err := r.alterPublication(statement)
-	if code := catalog.SQLState(err); code == "42P01" || code == "42704" { // one of them is gone already
+	if code := catalog.SQLState(err); code == "42P01" || code == "42704" { // it is gone already
 		return errChanged
 	}
 	return err

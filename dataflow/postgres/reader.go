@@ -28,7 +28,7 @@ type reader struct {
 
 	firstEnd    position.LSN // of the WAL when the first session began
 	firstSerial uint64       // of the positions in the present slot
-	withdrawal  string       // the statement for tables that the flow no longer reads, or ""
+	withdrawals []string     // the statements for tables that the flow no longer reads
 	hasBegun    bool         // a call of Read has returned
 	hasFailed   bool         // the server has refused the latest range
 	reviewDue   time.Time    // of the next comparison with the catalog
@@ -39,15 +39,17 @@ type reader struct {
 	scan     *scan   // the range being emitted, or nil
 	horizon  horizon
 
-	in       *operator.Intake[Event] // of the current Read
-	bytes    int                     // of the changes that it has got
-	isUrgent bool                    // a checkpoint is to follow it
-	refused  operator.Origin
+	in        *operator.Intake[Event] // of the current Read
+	bytes     int                     // of the changes that it has got
+	isUrgent  bool                    // a checkpoint is to follow it
+	isAwaited bool                    // it has a mark that a client waits for
+	refused   operator.Origin
 }
 
 var _ interface {
 	operator.Acknowledger
 	operator.Advancer
+	operator.Awaiter
 	operator.Continuer
 	operator.Urger
 } = (*reader)(nil)
@@ -68,7 +70,7 @@ func newReader(s *source, slot string, at *position.Position) *reader {
 }
 
 func (r *reader) Read(ctx context.Context, in *operator.Intake[Event]) error {
-	r.in, r.bytes, r.isUrgent = in, 0, false
+	r.in, r.bytes, r.isUrgent, r.isAwaited = in, 0, false, false
 	before, edits := r.at.Head, r.at.Edits
 	for ctx.Err() == nil {
 		err := r.outage.RetryFor(ctx, func() error { return r.during(ctx, r.start) }, r.causeOf)

@@ -26,6 +26,7 @@ type layout struct {
 	*binding
 	keyAt, rowAt   []int
 	othersAt       []int    // all columns outside the key, if the table has partitions
+	heartbeatAt    int      // see heartbeatColumn
 	keyErr, rowErr error    // why the key or the row cannot be read
 	oldKey, newKey [][]byte // of the current change
 	enums          []enumColumn
@@ -61,6 +62,7 @@ func newLayout(b *binding, m *pglogrepl.RelationMessage) *layout {
 	l := &layout{binding: b, oldKey: make([][]byte, len(b.key)), newKey: make([][]byte, len(b.key))}
 	l.keyAt, l.keyErr = l.locate(b.key, m, true)
 	l.rowAt, l.rowErr = l.locate(b.row, m, false)
+	l.heartbeatAt = heartbeatAt(m)
 	for i, x := range m.Columns {
 		isKey := slices.Contains(l.keyAt, i) ||
 			slices.ContainsFunc(b.table.Key, func(c schema.Column) bool { return c.Name == x.Name })
@@ -125,7 +127,7 @@ func (r *reader) applyChange(kind byte, isFirst bool) error {
 		if err := r.checkOrigin(l.binding); err != nil {
 			return err
 		}
-		if err := r.checkBeforeMark(l.binding, kind); err != nil {
+		if err := r.checkBeforeMark(l, kind); err != nil {
 			return err
 		}
 		if err := r.checkLabels(l); err != nil {

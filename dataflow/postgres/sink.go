@@ -93,7 +93,9 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 				site.Log.Warn(text)
 			}
 			s.encoder, claim = encoder, s.claim(site, plan.Table)
-			s.entry = ledger.Entry{Schema: plan.Table.Schema, Flow: claim.Label(), State: site.State, Step: site.Step}
+			s.entry = ledger.Entry{
+				Schema: s.ledgerSchema(plan.Table.Schema), Flow: claim.Label(), State: site.State, Step: site.Step,
+			}
 		}
 		return err
 	})
@@ -150,7 +152,7 @@ func (s *sink) planTable(ctx context.Context, conn *pgx.Conn) (*apply.Encoder, *
 	if err != nil {
 		return nil, nil, err
 	}
-	_, forLedger, err := ledger.Inspect(ctx, conn, table.Schema)
+	_, forLedger, err := ledger.Inspect(ctx, conn, s.ledgerSchema(table.Schema))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -159,6 +161,9 @@ func (s *sink) planTable(ctx context.Context, conn *pgx.Conn) (*apply.Encoder, *
 	}
 	return encoder, plan, plan.Explain(ctx, conn)
 }
+
+// ledgerSchema returns the schema of the ledger for a table in some schema.
+func (s *sink) ledgerSchema(ofTable string) string { return cmp.Or(s.dynamic.Ledger, ofTable) }
 
 // createLedger creates the ledger and a missing target when the attempt first needs them, which is after all sinks have
 // agreed to start.

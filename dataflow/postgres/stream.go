@@ -16,6 +16,7 @@ type stream struct {
 	change     wal.Change
 	described  uint32 // the relation that was described just before the current change, or 0
 	partitions partitionWatch
+	marks      markWatch
 
 	// The current transaction.
 	isOpen bool

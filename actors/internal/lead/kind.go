@@ -68,7 +68,7 @@ func (c *coordinator) nextKind() barrierKind {
 		return finalCheckpoint
 	case c.requested || c.holdsFrom != 0 || c.isUrged:
 		return checkpointKind
-	case x.isLong || c.isPeriodicDue():
+	case !c.isResting && (x.isLong || c.isPeriodicDue()):
 		if x.isOpen && c.barrier.isInterim() { // an idle job or a backfill would encode its changes twice in vain
 			return overlappedCheckpoint
 		}

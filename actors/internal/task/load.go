@@ -55,6 +55,21 @@ func (s *source) tableStatus(isLoading bool) operator.TableStatus {
 	return all
 }
 
+// releaseCompleteTables makes the steps of those tables complete that an [operator.TableLoader] names. It is called
+// after the assessment of a barrier at which the source as a whole is incomplete.
+func (s *source) releaseCompleteTables() {
+	tables, ok := operator.As[operator.TableLoader](s.spec.Source)
+	if !ok || len(s.splits) != 1 || !s.splits[0].hasEmitted || s.chain.task.move.joins {
+		return
+	}
+	complete := tables.CompleteAt(s.splits[0].Offset)
+	for _, next := range s.chain.head().next {
+		if slices.Contains(complete, next.step.Name) {
+			next.setCompleteness(message.Complete)
+		}
+	}
+}
+
 // endSplit keeps the bad rows of a split that has been read to its end.
 func (l *load) endSplit(split *openSplit) {
 	if l.loader != nil {

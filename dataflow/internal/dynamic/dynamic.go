@@ -33,6 +33,10 @@ type Table struct {
 	IsKeyDerived bool
 	// CreatesTable and CreatesIndex allow a sink to create a missing table or index.
 	CreatesTable, CreatesIndex bool
+	// Ledger is the schema of a sink's ledger as SQL, or "" for that of its table.
+	Ledger string
+	// Yields says that a sink's commits give way to other clients of its database.
+	Yields bool
 	// KeysChange says that a source reads the table again if the change of a key leaves out a value.
 	KeysChange bool
 }

@@ -68,7 +68,7 @@ type Statement struct {
 	Blank          int
 	HasConstraints bool
 
-	// Query is the query of CreateAs, and Columns has the names that the statement gives to its columns.
+	// Query is the query of CreateAs, and Columns has the names that it or a CreateTable gives to its columns.
 	Query   Span
 	Columns []string
 
@@ -182,9 +182,12 @@ func (s *Script) describeTable(st *Statement, n *ast.CreateStmt, tokens []*ast.S
 		return
 	}
 	for _, e := range n.TableElts {
-		if e.GetConstraint() == nil {
-			return
+		if c := e.GetColumnDef(); c != nil {
+			st.Columns = append(st.Columns, c.Colname)
 		}
+	}
+	if slices.ContainsFunc(n.TableElts, func(e *ast.Node) bool { return e.GetConstraint() == nil }) {
+		return
 	}
 	st.Blank, st.HasConstraints = int(tokens[indexOf(tokens, opening)].End), len(n.TableElts) > 0
 }

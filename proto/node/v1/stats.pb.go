@@ -1470,7 +1470,9 @@ type CommitStats struct {
 	Records int64   `protobuf:"varint,15,opt,name=records,proto3" json:"records,omitempty"`
 	Rate    float64 `protobuf:"fixed64,16,opt,name=rate,proto3" json:"rate,omitempty"`
 	// Number of the latest durable commit or checkpoint. Sinks may still be committing it.
-	Durable       uint64 `protobuf:"varint,17,opt,name=durable,proto3" json:"durable,omitempty"`
+	Durable uint64 `protobuf:"varint,17,opt,name=durable,proto3" json:"durable,omitempty"`
+	// The reason for longer pauses between commits.
+	Amplification *Amplification `protobuf:"bytes,18,opt,name=amplification,proto3" json:"amplification,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1624,6 +1626,84 @@ func (x *CommitStats) GetDurable() uint64 {
 	return 0
 }
 
+func (x *CommitStats) GetAmplification() *Amplification {
+	if x != nil {
+		return x.Amplification
+	}
+	return nil
+}
+
+// Amplification describes a recent commit in which a paced sink has written far more rows than the job had read.
+type Amplification struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The sink that has written most; empty if there has been no such commit.
+	Step    string `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	Read    int64  `protobuf:"varint,2,opt,name=read,proto3" json:"read,omitempty"`
+	Written int64  `protobuf:"varint,3,opt,name=written,proto3" json:"written,omitempty"`
+	// Time from that commit to the next, unless a client waits.
+	PauseNanos    int64 `protobuf:"varint,4,opt,name=pause_nanos,json=pauseNanos,proto3" json:"pause_nanos,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Amplification) Reset() {
+	*x = Amplification{}
+	mi := &file_node_v1_stats_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Amplification) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Amplification) ProtoMessage() {}
+
+func (x *Amplification) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_stats_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Amplification.ProtoReflect.Descriptor instead.
+func (*Amplification) Descriptor() ([]byte, []int) {
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Amplification) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *Amplification) GetRead() int64 {
+	if x != nil {
+		return x.Read
+	}
+	return 0
+}
+
+func (x *Amplification) GetWritten() int64 {
+	if x != nil {
+		return x.Written
+	}
+	return 0
+}
+
+func (x *Amplification) GetPauseNanos() int64 {
+	if x != nil {
+		return x.PauseNanos
+	}
+	return 0
+}
+
 // StateStats describes one state of a step in one task.
 type StateStats struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1654,7 +1734,7 @@ type StateStats struct {
 
 func (x *StateStats) Reset() {
 	*x = StateStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[7]
+	mi := &file_node_v1_stats_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1666,7 +1746,7 @@ func (x *StateStats) String() string {
 func (*StateStats) ProtoMessage() {}
 
 func (x *StateStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[7]
+	mi := &file_node_v1_stats_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1679,7 +1759,7 @@ func (x *StateStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateStats.ProtoReflect.Descriptor instead.
 func (*StateStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{7}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *StateStats) GetStep() string {
@@ -1806,7 +1886,7 @@ type GovernorStats struct {
 
 func (x *GovernorStats) Reset() {
 	*x = GovernorStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[8]
+	mi := &file_node_v1_stats_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1818,7 +1898,7 @@ func (x *GovernorStats) String() string {
 func (*GovernorStats) ProtoMessage() {}
 
 func (x *GovernorStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[8]
+	mi := &file_node_v1_stats_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1831,7 +1911,7 @@ func (x *GovernorStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats.ProtoReflect.Descriptor instead.
 func (*GovernorStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GovernorStats) GetReason() *GovernorStats_Reason {
@@ -1979,7 +2059,7 @@ type WorkloadStats struct {
 
 func (x *WorkloadStats) Reset() {
 	*x = WorkloadStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[9]
+	mi := &file_node_v1_stats_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1991,7 +2071,7 @@ func (x *WorkloadStats) String() string {
 func (*WorkloadStats) ProtoMessage() {}
 
 func (x *WorkloadStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[9]
+	mi := &file_node_v1_stats_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2004,7 +2084,7 @@ func (x *WorkloadStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadStats.ProtoReflect.Descriptor instead.
 func (*WorkloadStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *WorkloadStats) GetLoad() float32 {
@@ -2061,7 +2141,7 @@ type BalanceStats struct {
 
 func (x *BalanceStats) Reset() {
 	*x = BalanceStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[10]
+	mi := &file_node_v1_stats_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2073,7 +2153,7 @@ func (x *BalanceStats) String() string {
 func (*BalanceStats) ProtoMessage() {}
 
 func (x *BalanceStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[10]
+	mi := &file_node_v1_stats_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2086,7 +2166,7 @@ func (x *BalanceStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats.ProtoReflect.Descriptor instead.
 func (*BalanceStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *BalanceStats) GetContinuous() bool {
@@ -2158,7 +2238,7 @@ type CheckpointStats struct {
 
 func (x *CheckpointStats) Reset() {
 	*x = CheckpointStats{}
-	mi := &file_node_v1_stats_proto_msgTypes[11]
+	mi := &file_node_v1_stats_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2170,7 +2250,7 @@ func (x *CheckpointStats) String() string {
 func (*CheckpointStats) ProtoMessage() {}
 
 func (x *CheckpointStats) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[11]
+	mi := &file_node_v1_stats_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2183,7 +2263,7 @@ func (x *CheckpointStats) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats.ProtoReflect.Descriptor instead.
 func (*CheckpointStats) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{11}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CheckpointStats) GetCompleted() int64 {
@@ -2290,7 +2370,7 @@ type TunerStatus struct {
 
 func (x *TunerStatus) Reset() {
 	*x = TunerStatus{}
-	mi := &file_node_v1_stats_proto_msgTypes[12]
+	mi := &file_node_v1_stats_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2302,7 +2382,7 @@ func (x *TunerStatus) String() string {
 func (*TunerStatus) ProtoMessage() {}
 
 func (x *TunerStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[12]
+	mi := &file_node_v1_stats_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2315,7 +2395,7 @@ func (x *TunerStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus.ProtoReflect.Descriptor instead.
 func (*TunerStatus) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{12}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TunerStatus) GetMode() string {
@@ -2409,7 +2489,7 @@ type JobStats_StepTrouble struct {
 
 func (x *JobStats_StepTrouble) Reset() {
 	*x = JobStats_StepTrouble{}
-	mi := &file_node_v1_stats_proto_msgTypes[14]
+	mi := &file_node_v1_stats_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2421,7 +2501,7 @@ func (x *JobStats_StepTrouble) String() string {
 func (*JobStats_StepTrouble) ProtoMessage() {}
 
 func (x *JobStats_StepTrouble) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[14]
+	mi := &file_node_v1_stats_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2485,7 +2565,7 @@ type JobStats_LeftOut struct {
 
 func (x *JobStats_LeftOut) Reset() {
 	*x = JobStats_LeftOut{}
-	mi := &file_node_v1_stats_proto_msgTypes[15]
+	mi := &file_node_v1_stats_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2497,7 +2577,7 @@ func (x *JobStats_LeftOut) String() string {
 func (*JobStats_LeftOut) ProtoMessage() {}
 
 func (x *JobStats_LeftOut) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[15]
+	mi := &file_node_v1_stats_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2550,7 +2630,7 @@ type JobStats_Hold struct {
 
 func (x *JobStats_Hold) Reset() {
 	*x = JobStats_Hold{}
-	mi := &file_node_v1_stats_proto_msgTypes[16]
+	mi := &file_node_v1_stats_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2562,7 +2642,7 @@ func (x *JobStats_Hold) String() string {
 func (*JobStats_Hold) ProtoMessage() {}
 
 func (x *JobStats_Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[16]
+	mi := &file_node_v1_stats_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2623,7 +2703,7 @@ type JobStats_Room struct {
 
 func (x *JobStats_Room) Reset() {
 	*x = JobStats_Room{}
-	mi := &file_node_v1_stats_proto_msgTypes[17]
+	mi := &file_node_v1_stats_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2635,7 +2715,7 @@ func (x *JobStats_Room) String() string {
 func (*JobStats_Room) ProtoMessage() {}
 
 func (x *JobStats_Room) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[17]
+	mi := &file_node_v1_stats_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2710,7 +2790,7 @@ type JobStats_Past struct {
 
 func (x *JobStats_Past) Reset() {
 	*x = JobStats_Past{}
-	mi := &file_node_v1_stats_proto_msgTypes[18]
+	mi := &file_node_v1_stats_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2722,7 +2802,7 @@ func (x *JobStats_Past) String() string {
 func (*JobStats_Past) ProtoMessage() {}
 
 func (x *JobStats_Past) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[18]
+	mi := &file_node_v1_stats_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2825,7 +2905,7 @@ type JobStats_Waiter struct {
 
 func (x *JobStats_Waiter) Reset() {
 	*x = JobStats_Waiter{}
-	mi := &file_node_v1_stats_proto_msgTypes[19]
+	mi := &file_node_v1_stats_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2837,7 +2917,7 @@ func (x *JobStats_Waiter) String() string {
 func (*JobStats_Waiter) ProtoMessage() {}
 
 func (x *JobStats_Waiter) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[19]
+	mi := &file_node_v1_stats_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2909,7 +2989,7 @@ type JobStats_Drop struct {
 
 func (x *JobStats_Drop) Reset() {
 	*x = JobStats_Drop{}
-	mi := &file_node_v1_stats_proto_msgTypes[20]
+	mi := &file_node_v1_stats_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2921,7 +3001,7 @@ func (x *JobStats_Drop) String() string {
 func (*JobStats_Drop) ProtoMessage() {}
 
 func (x *JobStats_Drop) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[20]
+	mi := &file_node_v1_stats_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2978,7 +3058,7 @@ type JobStats_Loss struct {
 
 func (x *JobStats_Loss) Reset() {
 	*x = JobStats_Loss{}
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2990,7 +3070,7 @@ func (x *JobStats_Loss) String() string {
 func (*JobStats_Loss) ProtoMessage() {}
 
 func (x *JobStats_Loss) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[21]
+	mi := &file_node_v1_stats_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3046,7 +3126,7 @@ type JobStats_Schedule struct {
 
 func (x *JobStats_Schedule) Reset() {
 	*x = JobStats_Schedule{}
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3058,7 +3138,7 @@ func (x *JobStats_Schedule) String() string {
 func (*JobStats_Schedule) ProtoMessage() {}
 
 func (x *JobStats_Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[22]
+	mi := &file_node_v1_stats_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3108,7 +3188,7 @@ type JobStats_Spill struct {
 
 func (x *JobStats_Spill) Reset() {
 	*x = JobStats_Spill{}
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3120,7 +3200,7 @@ func (x *JobStats_Spill) String() string {
 func (*JobStats_Spill) ProtoMessage() {}
 
 func (x *JobStats_Spill) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[23]
+	mi := &file_node_v1_stats_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3161,7 +3241,7 @@ type JobStats_Counter struct {
 
 func (x *JobStats_Counter) Reset() {
 	*x = JobStats_Counter{}
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3173,7 +3253,7 @@ func (x *JobStats_Counter) String() string {
 func (*JobStats_Counter) ProtoMessage() {}
 
 func (x *JobStats_Counter) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[24]
+	mi := &file_node_v1_stats_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3221,7 +3301,7 @@ type JobStats_Gauge struct {
 
 func (x *JobStats_Gauge) Reset() {
 	*x = JobStats_Gauge{}
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3233,7 +3313,7 @@ func (x *JobStats_Gauge) String() string {
 func (*JobStats_Gauge) ProtoMessage() {}
 
 func (x *JobStats_Gauge) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[25]
+	mi := &file_node_v1_stats_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3289,7 +3369,7 @@ type JobStats_Wait struct {
 
 func (x *JobStats_Wait) Reset() {
 	*x = JobStats_Wait{}
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3301,7 +3381,7 @@ func (x *JobStats_Wait) String() string {
 func (*JobStats_Wait) ProtoMessage() {}
 
 func (x *JobStats_Wait) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[26]
+	mi := &file_node_v1_stats_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3384,7 +3464,7 @@ type TaskStats_Held struct {
 
 func (x *TaskStats_Held) Reset() {
 	*x = TaskStats_Held{}
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3396,7 +3476,7 @@ func (x *TaskStats_Held) String() string {
 func (*TaskStats_Held) ProtoMessage() {}
 
 func (x *TaskStats_Held) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[27]
+	mi := &file_node_v1_stats_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3472,7 +3552,7 @@ type TaskStats_Splits struct {
 
 func (x *TaskStats_Splits) Reset() {
 	*x = TaskStats_Splits{}
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3484,7 +3564,7 @@ func (x *TaskStats_Splits) String() string {
 func (*TaskStats_Splits) ProtoMessage() {}
 
 func (x *TaskStats_Splits) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[28]
+	mi := &file_node_v1_stats_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3547,7 +3627,7 @@ type TaskStats_Split struct {
 
 func (x *TaskStats_Split) Reset() {
 	*x = TaskStats_Split{}
-	mi := &file_node_v1_stats_proto_msgTypes[29]
+	mi := &file_node_v1_stats_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3559,7 +3639,7 @@ func (x *TaskStats_Split) String() string {
 func (*TaskStats_Split) ProtoMessage() {}
 
 func (x *TaskStats_Split) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[29]
+	mi := &file_node_v1_stats_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3612,7 +3692,7 @@ type TaskStats_Hang struct {
 
 func (x *TaskStats_Hang) Reset() {
 	*x = TaskStats_Hang{}
-	mi := &file_node_v1_stats_proto_msgTypes[30]
+	mi := &file_node_v1_stats_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3624,7 +3704,7 @@ func (x *TaskStats_Hang) String() string {
 func (*TaskStats_Hang) ProtoMessage() {}
 
 func (x *TaskStats_Hang) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[30]
+	mi := &file_node_v1_stats_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3694,7 +3774,7 @@ type TaskStats_Timing struct {
 
 func (x *TaskStats_Timing) Reset() {
 	*x = TaskStats_Timing{}
-	mi := &file_node_v1_stats_proto_msgTypes[31]
+	mi := &file_node_v1_stats_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3706,7 +3786,7 @@ func (x *TaskStats_Timing) String() string {
 func (*TaskStats_Timing) ProtoMessage() {}
 
 func (x *TaskStats_Timing) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[31]
+	mi := &file_node_v1_stats_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3777,7 +3857,7 @@ type TaskStats_PendingCall struct {
 
 func (x *TaskStats_PendingCall) Reset() {
 	*x = TaskStats_PendingCall{}
-	mi := &file_node_v1_stats_proto_msgTypes[32]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3789,7 +3869,7 @@ func (x *TaskStats_PendingCall) String() string {
 func (*TaskStats_PendingCall) ProtoMessage() {}
 
 func (x *TaskStats_PendingCall) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[32]
+	mi := &file_node_v1_stats_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3829,7 +3909,7 @@ type TaskStats_Output struct {
 
 func (x *TaskStats_Output) Reset() {
 	*x = TaskStats_Output{}
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3841,7 +3921,7 @@ func (x *TaskStats_Output) String() string {
 func (*TaskStats_Output) ProtoMessage() {}
 
 func (x *TaskStats_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[33]
+	mi := &file_node_v1_stats_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3877,7 +3957,7 @@ type TaskStats_Cost struct {
 
 func (x *TaskStats_Cost) Reset() {
 	*x = TaskStats_Cost{}
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3889,7 +3969,7 @@ func (x *TaskStats_Cost) String() string {
 func (*TaskStats_Cost) ProtoMessage() {}
 
 func (x *TaskStats_Cost) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[34]
+	mi := &file_node_v1_stats_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3944,7 +4024,7 @@ type TaskStats_Backlog struct {
 
 func (x *TaskStats_Backlog) Reset() {
 	*x = TaskStats_Backlog{}
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3956,7 +4036,7 @@ func (x *TaskStats_Backlog) String() string {
 func (*TaskStats_Backlog) ProtoMessage() {}
 
 func (x *TaskStats_Backlog) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[35]
+	mi := &file_node_v1_stats_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4025,7 +4105,7 @@ type RecentStats_Calling struct {
 
 func (x *RecentStats_Calling) Reset() {
 	*x = RecentStats_Calling{}
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4037,7 +4117,7 @@ func (x *RecentStats_Calling) String() string {
 func (*RecentStats_Calling) ProtoMessage() {}
 
 func (x *RecentStats_Calling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[36]
+	mi := &file_node_v1_stats_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4103,7 +4183,7 @@ type RecentStats_Spilling struct {
 
 func (x *RecentStats_Spilling) Reset() {
 	*x = RecentStats_Spilling{}
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4115,7 +4195,7 @@ func (x *RecentStats_Spilling) String() string {
 func (*RecentStats_Spilling) ProtoMessage() {}
 
 func (x *RecentStats_Spilling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[37]
+	mi := &file_node_v1_stats_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4175,7 +4255,7 @@ type RecentStats_Output struct {
 
 func (x *RecentStats_Output) Reset() {
 	*x = RecentStats_Output{}
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4187,7 +4267,7 @@ func (x *RecentStats_Output) String() string {
 func (*RecentStats_Output) ProtoMessage() {}
 
 func (x *RecentStats_Output) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[38]
+	mi := &file_node_v1_stats_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4225,7 +4305,7 @@ type GovernorStats_Favored struct {
 
 func (x *GovernorStats_Favored) Reset() {
 	*x = GovernorStats_Favored{}
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4237,7 +4317,7 @@ func (x *GovernorStats_Favored) String() string {
 func (*GovernorStats_Favored) ProtoMessage() {}
 
 func (x *GovernorStats_Favored) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[39]
+	mi := &file_node_v1_stats_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4250,7 +4330,7 @@ func (x *GovernorStats_Favored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Favored.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Favored) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 0}
 }
 
 func (x *GovernorStats_Favored) GetJob() string {
@@ -4297,7 +4377,7 @@ type GovernorStats_Reason struct {
 
 func (x *GovernorStats_Reason) Reset() {
 	*x = GovernorStats_Reason{}
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4309,7 +4389,7 @@ func (x *GovernorStats_Reason) String() string {
 func (*GovernorStats_Reason) ProtoMessage() {}
 
 func (x *GovernorStats_Reason) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[40]
+	mi := &file_node_v1_stats_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4322,7 +4402,7 @@ func (x *GovernorStats_Reason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Reason.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Reason) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 1}
 }
 
 func (x *GovernorStats_Reason) GetRateBound() FlowLimit {
@@ -4399,7 +4479,7 @@ type GovernorStats_Window struct {
 
 func (x *GovernorStats_Window) Reset() {
 	*x = GovernorStats_Window{}
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4411,7 +4491,7 @@ func (x *GovernorStats_Window) String() string {
 func (*GovernorStats_Window) ProtoMessage() {}
 
 func (x *GovernorStats_Window) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[41]
+	mi := &file_node_v1_stats_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4424,7 +4504,7 @@ func (x *GovernorStats_Window) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Window.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Window) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 2}
 }
 
 func (x *GovernorStats_Window) GetBatches() int64 {
@@ -4460,7 +4540,7 @@ type GovernorStats_Prediction struct {
 
 func (x *GovernorStats_Prediction) Reset() {
 	*x = GovernorStats_Prediction{}
-	mi := &file_node_v1_stats_proto_msgTypes[42]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4472,7 +4552,7 @@ func (x *GovernorStats_Prediction) String() string {
 func (*GovernorStats_Prediction) ProtoMessage() {}
 
 func (x *GovernorStats_Prediction) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[42]
+	mi := &file_node_v1_stats_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4485,7 +4565,7 @@ func (x *GovernorStats_Prediction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Prediction.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Prediction) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 3}
 }
 
 func (x *GovernorStats_Prediction) GetAlignNanos() int64 {
@@ -4554,7 +4634,7 @@ type GovernorStats_Measurement struct {
 
 func (x *GovernorStats_Measurement) Reset() {
 	*x = GovernorStats_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[43]
+	mi := &file_node_v1_stats_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4566,7 +4646,7 @@ func (x *GovernorStats_Measurement) String() string {
 func (*GovernorStats_Measurement) ProtoMessage() {}
 
 func (x *GovernorStats_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[43]
+	mi := &file_node_v1_stats_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4579,7 +4659,7 @@ func (x *GovernorStats_Measurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GovernorStats_Measurement.ProtoReflect.Descriptor instead.
 func (*GovernorStats_Measurement) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{8, 4}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 4}
 }
 
 func (x *GovernorStats_Measurement) GetDirty() int64 {
@@ -4637,7 +4717,7 @@ type WorkloadStats_HotKey struct {
 
 func (x *WorkloadStats_HotKey) Reset() {
 	*x = WorkloadStats_HotKey{}
-	mi := &file_node_v1_stats_proto_msgTypes[44]
+	mi := &file_node_v1_stats_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4649,7 +4729,7 @@ func (x *WorkloadStats_HotKey) String() string {
 func (*WorkloadStats_HotKey) ProtoMessage() {}
 
 func (x *WorkloadStats_HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[44]
+	mi := &file_node_v1_stats_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4662,7 +4742,7 @@ func (x *WorkloadStats_HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadStats_HotKey.ProtoReflect.Descriptor instead.
 func (*WorkloadStats_HotKey) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 0}
 }
 
 func (x *WorkloadStats_HotKey) GetKey() string {
@@ -4702,7 +4782,7 @@ type WorkloadStats_Partition struct {
 
 func (x *WorkloadStats_Partition) Reset() {
 	*x = WorkloadStats_Partition{}
-	mi := &file_node_v1_stats_proto_msgTypes[45]
+	mi := &file_node_v1_stats_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4714,7 +4794,7 @@ func (x *WorkloadStats_Partition) String() string {
 func (*WorkloadStats_Partition) ProtoMessage() {}
 
 func (x *WorkloadStats_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[45]
+	mi := &file_node_v1_stats_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4727,7 +4807,7 @@ func (x *WorkloadStats_Partition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkloadStats_Partition.ProtoReflect.Descriptor instead.
 func (*WorkloadStats_Partition) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{9, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 1}
 }
 
 func (x *WorkloadStats_Partition) GetColumn() int64 {
@@ -4792,7 +4872,7 @@ type BalanceStats_KeyedStep struct {
 
 func (x *BalanceStats_KeyedStep) Reset() {
 	*x = BalanceStats_KeyedStep{}
-	mi := &file_node_v1_stats_proto_msgTypes[47]
+	mi := &file_node_v1_stats_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4804,7 +4884,7 @@ func (x *BalanceStats_KeyedStep) String() string {
 func (*BalanceStats_KeyedStep) ProtoMessage() {}
 
 func (x *BalanceStats_KeyedStep) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[47]
+	mi := &file_node_v1_stats_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4817,7 +4897,7 @@ func (x *BalanceStats_KeyedStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats_KeyedStep.ProtoReflect.Descriptor instead.
 func (*BalanceStats_KeyedStep) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 1}
 }
 
 func (x *BalanceStats_KeyedStep) GetName() string {
@@ -4855,7 +4935,7 @@ type BalanceStats_Grid struct {
 
 func (x *BalanceStats_Grid) Reset() {
 	*x = BalanceStats_Grid{}
-	mi := &file_node_v1_stats_proto_msgTypes[48]
+	mi := &file_node_v1_stats_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4867,7 +4947,7 @@ func (x *BalanceStats_Grid) String() string {
 func (*BalanceStats_Grid) ProtoMessage() {}
 
 func (x *BalanceStats_Grid) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[48]
+	mi := &file_node_v1_stats_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4880,7 +4960,7 @@ func (x *BalanceStats_Grid) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats_Grid.ProtoReflect.Descriptor instead.
 func (*BalanceStats_Grid) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 2}
 }
 
 func (x *BalanceStats_Grid) GetColumns() int64 {
@@ -4939,7 +5019,7 @@ type BalanceStats_HotKeys struct {
 
 func (x *BalanceStats_HotKeys) Reset() {
 	*x = BalanceStats_HotKeys{}
-	mi := &file_node_v1_stats_proto_msgTypes[49]
+	mi := &file_node_v1_stats_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4951,7 +5031,7 @@ func (x *BalanceStats_HotKeys) String() string {
 func (*BalanceStats_HotKeys) ProtoMessage() {}
 
 func (x *BalanceStats_HotKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[49]
+	mi := &file_node_v1_stats_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4964,7 +5044,7 @@ func (x *BalanceStats_HotKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceStats_HotKeys.ProtoReflect.Descriptor instead.
 func (*BalanceStats_HotKeys) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{10, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 3}
 }
 
 func (x *BalanceStats_HotKeys) GetSplit() bool {
@@ -5001,7 +5081,7 @@ type CheckpointStats_Durations struct {
 
 func (x *CheckpointStats_Durations) Reset() {
 	*x = CheckpointStats_Durations{}
-	mi := &file_node_v1_stats_proto_msgTypes[50]
+	mi := &file_node_v1_stats_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5013,7 +5093,7 @@ func (x *CheckpointStats_Durations) String() string {
 func (*CheckpointStats_Durations) ProtoMessage() {}
 
 func (x *CheckpointStats_Durations) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[50]
+	mi := &file_node_v1_stats_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5026,7 +5106,7 @@ func (x *CheckpointStats_Durations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_Durations.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_Durations) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 0}
 }
 
 func (x *CheckpointStats_Durations) GetCounts() []int64 {
@@ -5073,7 +5153,7 @@ type CheckpointStats_Bucket struct {
 
 func (x *CheckpointStats_Bucket) Reset() {
 	*x = CheckpointStats_Bucket{}
-	mi := &file_node_v1_stats_proto_msgTypes[51]
+	mi := &file_node_v1_stats_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5085,7 +5165,7 @@ func (x *CheckpointStats_Bucket) String() string {
 func (*CheckpointStats_Bucket) ProtoMessage() {}
 
 func (x *CheckpointStats_Bucket) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[51]
+	mi := &file_node_v1_stats_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5098,7 +5178,7 @@ func (x *CheckpointStats_Bucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_Bucket.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_Bucket) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 1}
 }
 
 func (x *CheckpointStats_Bucket) GetAddress() string {
@@ -5199,7 +5279,7 @@ type CheckpointStats_Completed struct {
 
 func (x *CheckpointStats_Completed) Reset() {
 	*x = CheckpointStats_Completed{}
-	mi := &file_node_v1_stats_proto_msgTypes[52]
+	mi := &file_node_v1_stats_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5211,7 +5291,7 @@ func (x *CheckpointStats_Completed) String() string {
 func (*CheckpointStats_Completed) ProtoMessage() {}
 
 func (x *CheckpointStats_Completed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[52]
+	mi := &file_node_v1_stats_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5224,7 +5304,7 @@ func (x *CheckpointStats_Completed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_Completed.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_Completed) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 2}
 }
 
 func (x *CheckpointStats_Completed) GetId() uint64 {
@@ -5298,7 +5378,7 @@ type CheckpointStats_PartTime struct {
 
 func (x *CheckpointStats_PartTime) Reset() {
 	*x = CheckpointStats_PartTime{}
-	mi := &file_node_v1_stats_proto_msgTypes[53]
+	mi := &file_node_v1_stats_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5310,7 +5390,7 @@ func (x *CheckpointStats_PartTime) String() string {
 func (*CheckpointStats_PartTime) ProtoMessage() {}
 
 func (x *CheckpointStats_PartTime) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[53]
+	mi := &file_node_v1_stats_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5323,7 +5403,7 @@ func (x *CheckpointStats_PartTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointStats_PartTime.ProtoReflect.Descriptor instead.
 func (*CheckpointStats_PartTime) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{11, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 3}
 }
 
 func (x *CheckpointStats_PartTime) GetTookNanos() int64 {
@@ -5371,7 +5451,7 @@ type TunerStatus_Knob struct {
 
 func (x *TunerStatus_Knob) Reset() {
 	*x = TunerStatus_Knob{}
-	mi := &file_node_v1_stats_proto_msgTypes[54]
+	mi := &file_node_v1_stats_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5383,7 +5463,7 @@ func (x *TunerStatus_Knob) String() string {
 func (*TunerStatus_Knob) ProtoMessage() {}
 
 func (x *TunerStatus_Knob) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[54]
+	mi := &file_node_v1_stats_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5396,7 +5476,7 @@ func (x *TunerStatus_Knob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Knob.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Knob) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 0}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{13, 0}
 }
 
 func (x *TunerStatus_Knob) GetName() string {
@@ -5466,7 +5546,7 @@ type TunerStatus_Counts struct {
 
 func (x *TunerStatus_Counts) Reset() {
 	*x = TunerStatus_Counts{}
-	mi := &file_node_v1_stats_proto_msgTypes[55]
+	mi := &file_node_v1_stats_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5478,7 +5558,7 @@ func (x *TunerStatus_Counts) String() string {
 func (*TunerStatus_Counts) ProtoMessage() {}
 
 func (x *TunerStatus_Counts) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[55]
+	mi := &file_node_v1_stats_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5491,7 +5571,7 @@ func (x *TunerStatus_Counts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Counts.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Counts) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 1}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{13, 1}
 }
 
 func (x *TunerStatus_Counts) GetTrials() int64 {
@@ -5560,7 +5640,7 @@ type TunerStatus_Step struct {
 
 func (x *TunerStatus_Step) Reset() {
 	*x = TunerStatus_Step{}
-	mi := &file_node_v1_stats_proto_msgTypes[56]
+	mi := &file_node_v1_stats_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5572,7 +5652,7 @@ func (x *TunerStatus_Step) String() string {
 func (*TunerStatus_Step) ProtoMessage() {}
 
 func (x *TunerStatus_Step) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[56]
+	mi := &file_node_v1_stats_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5585,7 +5665,7 @@ func (x *TunerStatus_Step) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Step.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Step) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 2}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{13, 2}
 }
 
 func (x *TunerStatus_Step) GetAt() *timestamppb.Timestamp {
@@ -5665,7 +5745,7 @@ type TunerStatus_Measurement struct {
 
 func (x *TunerStatus_Measurement) Reset() {
 	*x = TunerStatus_Measurement{}
-	mi := &file_node_v1_stats_proto_msgTypes[57]
+	mi := &file_node_v1_stats_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5677,7 +5757,7 @@ func (x *TunerStatus_Measurement) String() string {
 func (*TunerStatus_Measurement) ProtoMessage() {}
 
 func (x *TunerStatus_Measurement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[57]
+	mi := &file_node_v1_stats_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5690,7 +5770,7 @@ func (x *TunerStatus_Measurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Measurement.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Measurement) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 3}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{13, 3}
 }
 
 func (x *TunerStatus_Measurement) GetRate() float64 {
@@ -5764,7 +5844,7 @@ type TunerStatus_Point struct {
 
 func (x *TunerStatus_Point) Reset() {
 	*x = TunerStatus_Point{}
-	mi := &file_node_v1_stats_proto_msgTypes[58]
+	mi := &file_node_v1_stats_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5776,7 +5856,7 @@ func (x *TunerStatus_Point) String() string {
 func (*TunerStatus_Point) ProtoMessage() {}
 
 func (x *TunerStatus_Point) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[58]
+	mi := &file_node_v1_stats_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5789,7 +5869,7 @@ func (x *TunerStatus_Point) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Point.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Point) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 4}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{13, 4}
 }
 
 func (x *TunerStatus_Point) GetAt() *timestamppb.Timestamp {
@@ -5841,7 +5921,7 @@ type TunerStatus_Rejection struct {
 
 func (x *TunerStatus_Rejection) Reset() {
 	*x = TunerStatus_Rejection{}
-	mi := &file_node_v1_stats_proto_msgTypes[59]
+	mi := &file_node_v1_stats_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5853,7 +5933,7 @@ func (x *TunerStatus_Rejection) String() string {
 func (*TunerStatus_Rejection) ProtoMessage() {}
 
 func (x *TunerStatus_Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_node_v1_stats_proto_msgTypes[59]
+	mi := &file_node_v1_stats_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5866,7 +5946,7 @@ func (x *TunerStatus_Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TunerStatus_Rejection.ProtoReflect.Descriptor instead.
 func (*TunerStatus_Rejection) Descriptor() ([]byte, []int) {
-	return file_node_v1_stats_proto_rawDescGZIP(), []int{12, 5}
+	return file_node_v1_stats_proto_rawDescGZIP(), []int{13, 5}
 }
 
 func (x *TunerStatus_Rejection) GetAt() *timestamppb.Timestamp {
@@ -6177,7 +6257,7 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x06shares\x18\x01 \x03(\x01R\x06shares\"=\n" +
 	"\tLatencies\x12\x16\n" +
 	"\x06counts\x18\x01 \x03(\x03R\x06counts\x12\x18\n" +
-	"\aseconds\x18\x02 \x01(\x01R\aseconds\"\x94\x04\n" +
+	"\aseconds\x18\x02 \x01(\x01R\aseconds\"\xd2\x04\n" +
 	"\vCommitStats\x12\x1f\n" +
 	"\vleast_nanos\x18\x01 \x01(\x03R\n" +
 	"leastNanos\x12\x1a\n" +
@@ -6197,7 +6277,14 @@ const file_node_v1_stats_proto_rawDesc = "" +
 	"\x06oldest\x18\x0e \x01(\v2\x1a.google.protobuf.TimestampR\x06oldest\x12\x18\n" +
 	"\arecords\x18\x0f \x01(\x03R\arecords\x12\x12\n" +
 	"\x04rate\x18\x10 \x01(\x01R\x04rate\x12\x18\n" +
-	"\adurable\x18\x11 \x01(\x04R\adurable\"\xb3\x02\n" +
+	"\adurable\x18\x11 \x01(\x04R\adurable\x12<\n" +
+	"\ramplification\x18\x12 \x01(\v2\x16.node.v1.AmplificationR\ramplification\"r\n" +
+	"\rAmplification\x12\x12\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
+	"\x04read\x18\x02 \x01(\x03R\x04read\x12\x18\n" +
+	"\awritten\x18\x03 \x01(\x03R\awritten\x12\x1f\n" +
+	"\vpause_nanos\x18\x04 \x01(\x03R\n" +
+	"pauseNanos\"\xb3\x02\n" +
 	"\n" +
 	"StateStats\x12\x12\n" +
 	"\x04step\x18\x01 \x01(\tR\x04step\x12\x12\n" +
@@ -6490,7 +6577,7 @@ func file_node_v1_stats_proto_rawDescGZIP() []byte {
 }
 
 var file_node_v1_stats_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
+var file_node_v1_stats_proto_msgTypes = make([]protoimpl.MessageInfo, 65)
 var file_node_v1_stats_proto_goTypes = []any{
 	(FlowLimit)(0),                    // 0: node.v1.FlowLimit
 	(IntervalRule)(0),                 // 1: node.v1.IntervalRule
@@ -6502,157 +6589,159 @@ var file_node_v1_stats_proto_goTypes = []any{
 	(*RecentStats)(nil),               // 7: node.v1.RecentStats
 	(*Latencies)(nil),                 // 8: node.v1.Latencies
 	(*CommitStats)(nil),               // 9: node.v1.CommitStats
-	(*StateStats)(nil),                // 10: node.v1.StateStats
-	(*GovernorStats)(nil),             // 11: node.v1.GovernorStats
-	(*WorkloadStats)(nil),             // 12: node.v1.WorkloadStats
-	(*BalanceStats)(nil),              // 13: node.v1.BalanceStats
-	(*CheckpointStats)(nil),           // 14: node.v1.CheckpointStats
-	(*TunerStatus)(nil),               // 15: node.v1.TunerStatus
-	nil,                               // 16: node.v1.JobStats.ProcessesEntry
-	(*JobStats_StepTrouble)(nil),      // 17: node.v1.JobStats.StepTrouble
-	(*JobStats_LeftOut)(nil),          // 18: node.v1.JobStats.LeftOut
-	(*JobStats_Hold)(nil),             // 19: node.v1.JobStats.Hold
-	(*JobStats_Room)(nil),             // 20: node.v1.JobStats.Room
-	(*JobStats_Past)(nil),             // 21: node.v1.JobStats.Past
-	(*JobStats_Waiter)(nil),           // 22: node.v1.JobStats.Waiter
-	(*JobStats_Drop)(nil),             // 23: node.v1.JobStats.Drop
-	(*JobStats_Loss)(nil),             // 24: node.v1.JobStats.Loss
-	(*JobStats_Schedule)(nil),         // 25: node.v1.JobStats.Schedule
-	(*JobStats_Spill)(nil),            // 26: node.v1.JobStats.Spill
-	(*JobStats_Counter)(nil),          // 27: node.v1.JobStats.Counter
-	(*JobStats_Gauge)(nil),            // 28: node.v1.JobStats.Gauge
-	(*JobStats_Wait)(nil),             // 29: node.v1.JobStats.Wait
-	(*TaskStats_Held)(nil),            // 30: node.v1.TaskStats.Held
-	(*TaskStats_Splits)(nil),          // 31: node.v1.TaskStats.Splits
-	(*TaskStats_Split)(nil),           // 32: node.v1.TaskStats.Split
-	(*TaskStats_Hang)(nil),            // 33: node.v1.TaskStats.Hang
-	(*TaskStats_Timing)(nil),          // 34: node.v1.TaskStats.Timing
-	(*TaskStats_PendingCall)(nil),     // 35: node.v1.TaskStats.PendingCall
-	(*TaskStats_Output)(nil),          // 36: node.v1.TaskStats.Output
-	(*TaskStats_Cost)(nil),            // 37: node.v1.TaskStats.Cost
-	(*TaskStats_Backlog)(nil),         // 38: node.v1.TaskStats.Backlog
-	(*RecentStats_Calling)(nil),       // 39: node.v1.RecentStats.Calling
-	(*RecentStats_Spilling)(nil),      // 40: node.v1.RecentStats.Spilling
-	(*RecentStats_Output)(nil),        // 41: node.v1.RecentStats.Output
-	(*GovernorStats_Favored)(nil),     // 42: node.v1.GovernorStats.Favored
-	(*GovernorStats_Reason)(nil),      // 43: node.v1.GovernorStats.Reason
-	(*GovernorStats_Window)(nil),      // 44: node.v1.GovernorStats.Window
-	(*GovernorStats_Prediction)(nil),  // 45: node.v1.GovernorStats.Prediction
-	(*GovernorStats_Measurement)(nil), // 46: node.v1.GovernorStats.Measurement
-	(*WorkloadStats_HotKey)(nil),      // 47: node.v1.WorkloadStats.HotKey
-	(*WorkloadStats_Partition)(nil),   // 48: node.v1.WorkloadStats.Partition
-	nil,                               // 49: node.v1.BalanceStats.StepsEntry
-	(*BalanceStats_KeyedStep)(nil),    // 50: node.v1.BalanceStats.KeyedStep
-	(*BalanceStats_Grid)(nil),         // 51: node.v1.BalanceStats.Grid
-	(*BalanceStats_HotKeys)(nil),      // 52: node.v1.BalanceStats.HotKeys
-	(*CheckpointStats_Durations)(nil), // 53: node.v1.CheckpointStats.Durations
-	(*CheckpointStats_Bucket)(nil),    // 54: node.v1.CheckpointStats.Bucket
-	(*CheckpointStats_Completed)(nil), // 55: node.v1.CheckpointStats.Completed
-	(*CheckpointStats_PartTime)(nil),  // 56: node.v1.CheckpointStats.PartTime
-	(*TunerStatus_Knob)(nil),          // 57: node.v1.TunerStatus.Knob
-	(*TunerStatus_Counts)(nil),        // 58: node.v1.TunerStatus.Counts
-	(*TunerStatus_Step)(nil),          // 59: node.v1.TunerStatus.Step
-	(*TunerStatus_Measurement)(nil),   // 60: node.v1.TunerStatus.Measurement
-	(*TunerStatus_Point)(nil),         // 61: node.v1.TunerStatus.Point
-	(*TunerStatus_Rejection)(nil),     // 62: node.v1.TunerStatus.Rejection
-	nil,                               // 63: node.v1.TunerStatus.Step.FromEntry
-	nil,                               // 64: node.v1.TunerStatus.Step.ToEntry
-	nil,                               // 65: node.v1.TunerStatus.Rejection.FromEntry
-	nil,                               // 66: node.v1.TunerStatus.Rejection.ToEntry
-	(*timestamppb.Timestamp)(nil),     // 67: google.protobuf.Timestamp
+	(*Amplification)(nil),             // 10: node.v1.Amplification
+	(*StateStats)(nil),                // 11: node.v1.StateStats
+	(*GovernorStats)(nil),             // 12: node.v1.GovernorStats
+	(*WorkloadStats)(nil),             // 13: node.v1.WorkloadStats
+	(*BalanceStats)(nil),              // 14: node.v1.BalanceStats
+	(*CheckpointStats)(nil),           // 15: node.v1.CheckpointStats
+	(*TunerStatus)(nil),               // 16: node.v1.TunerStatus
+	nil,                               // 17: node.v1.JobStats.ProcessesEntry
+	(*JobStats_StepTrouble)(nil),      // 18: node.v1.JobStats.StepTrouble
+	(*JobStats_LeftOut)(nil),          // 19: node.v1.JobStats.LeftOut
+	(*JobStats_Hold)(nil),             // 20: node.v1.JobStats.Hold
+	(*JobStats_Room)(nil),             // 21: node.v1.JobStats.Room
+	(*JobStats_Past)(nil),             // 22: node.v1.JobStats.Past
+	(*JobStats_Waiter)(nil),           // 23: node.v1.JobStats.Waiter
+	(*JobStats_Drop)(nil),             // 24: node.v1.JobStats.Drop
+	(*JobStats_Loss)(nil),             // 25: node.v1.JobStats.Loss
+	(*JobStats_Schedule)(nil),         // 26: node.v1.JobStats.Schedule
+	(*JobStats_Spill)(nil),            // 27: node.v1.JobStats.Spill
+	(*JobStats_Counter)(nil),          // 28: node.v1.JobStats.Counter
+	(*JobStats_Gauge)(nil),            // 29: node.v1.JobStats.Gauge
+	(*JobStats_Wait)(nil),             // 30: node.v1.JobStats.Wait
+	(*TaskStats_Held)(nil),            // 31: node.v1.TaskStats.Held
+	(*TaskStats_Splits)(nil),          // 32: node.v1.TaskStats.Splits
+	(*TaskStats_Split)(nil),           // 33: node.v1.TaskStats.Split
+	(*TaskStats_Hang)(nil),            // 34: node.v1.TaskStats.Hang
+	(*TaskStats_Timing)(nil),          // 35: node.v1.TaskStats.Timing
+	(*TaskStats_PendingCall)(nil),     // 36: node.v1.TaskStats.PendingCall
+	(*TaskStats_Output)(nil),          // 37: node.v1.TaskStats.Output
+	(*TaskStats_Cost)(nil),            // 38: node.v1.TaskStats.Cost
+	(*TaskStats_Backlog)(nil),         // 39: node.v1.TaskStats.Backlog
+	(*RecentStats_Calling)(nil),       // 40: node.v1.RecentStats.Calling
+	(*RecentStats_Spilling)(nil),      // 41: node.v1.RecentStats.Spilling
+	(*RecentStats_Output)(nil),        // 42: node.v1.RecentStats.Output
+	(*GovernorStats_Favored)(nil),     // 43: node.v1.GovernorStats.Favored
+	(*GovernorStats_Reason)(nil),      // 44: node.v1.GovernorStats.Reason
+	(*GovernorStats_Window)(nil),      // 45: node.v1.GovernorStats.Window
+	(*GovernorStats_Prediction)(nil),  // 46: node.v1.GovernorStats.Prediction
+	(*GovernorStats_Measurement)(nil), // 47: node.v1.GovernorStats.Measurement
+	(*WorkloadStats_HotKey)(nil),      // 48: node.v1.WorkloadStats.HotKey
+	(*WorkloadStats_Partition)(nil),   // 49: node.v1.WorkloadStats.Partition
+	nil,                               // 50: node.v1.BalanceStats.StepsEntry
+	(*BalanceStats_KeyedStep)(nil),    // 51: node.v1.BalanceStats.KeyedStep
+	(*BalanceStats_Grid)(nil),         // 52: node.v1.BalanceStats.Grid
+	(*BalanceStats_HotKeys)(nil),      // 53: node.v1.BalanceStats.HotKeys
+	(*CheckpointStats_Durations)(nil), // 54: node.v1.CheckpointStats.Durations
+	(*CheckpointStats_Bucket)(nil),    // 55: node.v1.CheckpointStats.Bucket
+	(*CheckpointStats_Completed)(nil), // 56: node.v1.CheckpointStats.Completed
+	(*CheckpointStats_PartTime)(nil),  // 57: node.v1.CheckpointStats.PartTime
+	(*TunerStatus_Knob)(nil),          // 58: node.v1.TunerStatus.Knob
+	(*TunerStatus_Counts)(nil),        // 59: node.v1.TunerStatus.Counts
+	(*TunerStatus_Step)(nil),          // 60: node.v1.TunerStatus.Step
+	(*TunerStatus_Measurement)(nil),   // 61: node.v1.TunerStatus.Measurement
+	(*TunerStatus_Point)(nil),         // 62: node.v1.TunerStatus.Point
+	(*TunerStatus_Rejection)(nil),     // 63: node.v1.TunerStatus.Rejection
+	nil,                               // 64: node.v1.TunerStatus.Step.FromEntry
+	nil,                               // 65: node.v1.TunerStatus.Step.ToEntry
+	nil,                               // 66: node.v1.TunerStatus.Rejection.FromEntry
+	nil,                               // 67: node.v1.TunerStatus.Rejection.ToEntry
+	(*timestamppb.Timestamp)(nil),     // 68: google.protobuf.Timestamp
 }
 var file_node_v1_stats_proto_depIdxs = []int32{
 	6,  // 0: node.v1.JobStats.tasks:type_name -> node.v1.TaskStats
-	13, // 1: node.v1.JobStats.balance:type_name -> node.v1.BalanceStats
-	14, // 2: node.v1.JobStats.checkpoints:type_name -> node.v1.CheckpointStats
-	25, // 3: node.v1.JobStats.schedule:type_name -> node.v1.JobStats.Schedule
+	14, // 1: node.v1.JobStats.balance:type_name -> node.v1.BalanceStats
+	15, // 2: node.v1.JobStats.checkpoints:type_name -> node.v1.CheckpointStats
+	26, // 3: node.v1.JobStats.schedule:type_name -> node.v1.JobStats.Schedule
 	5,  // 4: node.v1.JobStats.process:type_name -> node.v1.ProcessStats
-	16, // 5: node.v1.JobStats.processes:type_name -> node.v1.JobStats.ProcessesEntry
-	26, // 6: node.v1.JobStats.spill:type_name -> node.v1.JobStats.Spill
-	27, // 7: node.v1.JobStats.counters:type_name -> node.v1.JobStats.Counter
-	28, // 8: node.v1.JobStats.gauges:type_name -> node.v1.JobStats.Gauge
-	29, // 9: node.v1.JobStats.waits:type_name -> node.v1.JobStats.Wait
-	15, // 10: node.v1.JobStats.tuning:type_name -> node.v1.TunerStatus
+	17, // 5: node.v1.JobStats.processes:type_name -> node.v1.JobStats.ProcessesEntry
+	27, // 6: node.v1.JobStats.spill:type_name -> node.v1.JobStats.Spill
+	28, // 7: node.v1.JobStats.counters:type_name -> node.v1.JobStats.Counter
+	29, // 8: node.v1.JobStats.gauges:type_name -> node.v1.JobStats.Gauge
+	30, // 9: node.v1.JobStats.waits:type_name -> node.v1.JobStats.Wait
+	16, // 10: node.v1.JobStats.tuning:type_name -> node.v1.TunerStatus
 	3,  // 11: node.v1.JobStats.last_failure:type_name -> node.v1.Failure
-	20, // 12: node.v1.JobStats.rooms:type_name -> node.v1.JobStats.Room
-	21, // 13: node.v1.JobStats.past:type_name -> node.v1.JobStats.Past
-	19, // 14: node.v1.JobStats.holds:type_name -> node.v1.JobStats.Hold
+	21, // 12: node.v1.JobStats.rooms:type_name -> node.v1.JobStats.Room
+	22, // 13: node.v1.JobStats.past:type_name -> node.v1.JobStats.Past
+	20, // 14: node.v1.JobStats.holds:type_name -> node.v1.JobStats.Hold
 	9,  // 15: node.v1.JobStats.commits:type_name -> node.v1.CommitStats
-	17, // 16: node.v1.JobStats.troubles:type_name -> node.v1.JobStats.StepTrouble
-	18, // 17: node.v1.JobStats.left_out:type_name -> node.v1.JobStats.LeftOut
-	10, // 18: node.v1.TaskStats.states:type_name -> node.v1.StateStats
-	11, // 19: node.v1.TaskStats.governed:type_name -> node.v1.GovernorStats
+	18, // 16: node.v1.JobStats.troubles:type_name -> node.v1.JobStats.StepTrouble
+	19, // 17: node.v1.JobStats.left_out:type_name -> node.v1.JobStats.LeftOut
+	11, // 18: node.v1.TaskStats.states:type_name -> node.v1.StateStats
+	12, // 19: node.v1.TaskStats.governed:type_name -> node.v1.GovernorStats
 	7,  // 20: node.v1.TaskStats.recent:type_name -> node.v1.RecentStats
-	12, // 21: node.v1.TaskStats.workload:type_name -> node.v1.WorkloadStats
-	34, // 22: node.v1.TaskStats.timing:type_name -> node.v1.TaskStats.Timing
-	35, // 23: node.v1.TaskStats.pending_call:type_name -> node.v1.TaskStats.PendingCall
-	36, // 24: node.v1.TaskStats.outputs:type_name -> node.v1.TaskStats.Output
-	37, // 25: node.v1.TaskStats.costs:type_name -> node.v1.TaskStats.Cost
-	38, // 26: node.v1.TaskStats.backlog:type_name -> node.v1.TaskStats.Backlog
+	13, // 21: node.v1.TaskStats.workload:type_name -> node.v1.WorkloadStats
+	35, // 22: node.v1.TaskStats.timing:type_name -> node.v1.TaskStats.Timing
+	36, // 23: node.v1.TaskStats.pending_call:type_name -> node.v1.TaskStats.PendingCall
+	37, // 24: node.v1.TaskStats.outputs:type_name -> node.v1.TaskStats.Output
+	38, // 25: node.v1.TaskStats.costs:type_name -> node.v1.TaskStats.Cost
+	39, // 26: node.v1.TaskStats.backlog:type_name -> node.v1.TaskStats.Backlog
 	8,  // 27: node.v1.TaskStats.latency:type_name -> node.v1.Latencies
-	31, // 28: node.v1.TaskStats.splits:type_name -> node.v1.TaskStats.Splits
-	33, // 29: node.v1.TaskStats.hang:type_name -> node.v1.TaskStats.Hang
-	30, // 30: node.v1.TaskStats.held:type_name -> node.v1.TaskStats.Held
-	40, // 31: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
-	41, // 32: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
-	39, // 33: node.v1.RecentStats.calling:type_name -> node.v1.RecentStats.Calling
+	32, // 28: node.v1.TaskStats.splits:type_name -> node.v1.TaskStats.Splits
+	34, // 29: node.v1.TaskStats.hang:type_name -> node.v1.TaskStats.Hang
+	31, // 30: node.v1.TaskStats.held:type_name -> node.v1.TaskStats.Held
+	41, // 31: node.v1.RecentStats.spilling:type_name -> node.v1.RecentStats.Spilling
+	42, // 32: node.v1.RecentStats.blocked_by_output:type_name -> node.v1.RecentStats.Output
+	40, // 33: node.v1.RecentStats.calling:type_name -> node.v1.RecentStats.Calling
 	8,  // 34: node.v1.RecentStats.latency:type_name -> node.v1.Latencies
 	8,  // 35: node.v1.CommitStats.latency:type_name -> node.v1.Latencies
 	8,  // 36: node.v1.CommitStats.recent:type_name -> node.v1.Latencies
-	67, // 37: node.v1.CommitStats.oldest:type_name -> google.protobuf.Timestamp
-	43, // 38: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
-	44, // 39: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
-	45, // 40: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
-	46, // 41: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
-	45, // 42: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
-	45, // 43: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
-	42, // 44: node.v1.GovernorStats.yields_to:type_name -> node.v1.GovernorStats.Favored
-	47, // 45: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
-	48, // 46: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
-	49, // 47: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
-	55, // 48: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
-	56, // 49: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
-	54, // 50: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
-	53, // 51: node.v1.CheckpointStats.durations:type_name -> node.v1.CheckpointStats.Durations
-	57, // 52: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
-	58, // 53: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
-	59, // 54: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
-	61, // 55: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
-	62, // 56: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
-	5,  // 57: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
-	67, // 58: node.v1.JobStats.StepTrouble.since:type_name -> google.protobuf.Timestamp
-	67, // 59: node.v1.JobStats.Past.time:type_name -> google.protobuf.Timestamp
-	22, // 60: node.v1.JobStats.Past.waiters:type_name -> node.v1.JobStats.Waiter
-	23, // 61: node.v1.JobStats.Past.drops:type_name -> node.v1.JobStats.Drop
-	24, // 62: node.v1.JobStats.Past.losses:type_name -> node.v1.JobStats.Loss
-	67, // 63: node.v1.JobStats.Past.as_of:type_name -> google.protobuf.Timestamp
-	1,  // 64: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
-	2,  // 65: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
-	67, // 66: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
-	32, // 67: node.v1.TaskStats.Splits.lowest:type_name -> node.v1.TaskStats.Split
-	32, // 68: node.v1.TaskStats.Splits.highest:type_name -> node.v1.TaskStats.Split
-	0,  // 69: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
-	0,  // 70: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
-	2,  // 71: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
-	50, // 72: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
-	51, // 73: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
-	52, // 74: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
-	67, // 75: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
-	56, // 76: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
-	67, // 77: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
-	63, // 78: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
-	64, // 79: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
-	60, // 80: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
-	60, // 81: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
-	67, // 82: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
-	67, // 83: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
-	65, // 84: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
-	66, // 85: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
-	86, // [86:86] is the sub-list for method output_type
-	86, // [86:86] is the sub-list for method input_type
-	86, // [86:86] is the sub-list for extension type_name
-	86, // [86:86] is the sub-list for extension extendee
-	0,  // [0:86] is the sub-list for field type_name
+	68, // 37: node.v1.CommitStats.oldest:type_name -> google.protobuf.Timestamp
+	10, // 38: node.v1.CommitStats.amplification:type_name -> node.v1.Amplification
+	44, // 39: node.v1.GovernorStats.reason:type_name -> node.v1.GovernorStats.Reason
+	45, // 40: node.v1.GovernorStats.windows:type_name -> node.v1.GovernorStats.Window
+	46, // 41: node.v1.GovernorStats.next:type_name -> node.v1.GovernorStats.Prediction
+	47, // 42: node.v1.GovernorStats.last:type_name -> node.v1.GovernorStats.Measurement
+	46, // 43: node.v1.GovernorStats.forecast:type_name -> node.v1.GovernorStats.Prediction
+	46, // 44: node.v1.GovernorStats.predicted:type_name -> node.v1.GovernorStats.Prediction
+	43, // 45: node.v1.GovernorStats.yields_to:type_name -> node.v1.GovernorStats.Favored
+	48, // 46: node.v1.WorkloadStats.hot_keys:type_name -> node.v1.WorkloadStats.HotKey
+	49, // 47: node.v1.WorkloadStats.partitions:type_name -> node.v1.WorkloadStats.Partition
+	50, // 48: node.v1.BalanceStats.steps:type_name -> node.v1.BalanceStats.StepsEntry
+	56, // 49: node.v1.CheckpointStats.last:type_name -> node.v1.CheckpointStats.Completed
+	57, // 50: node.v1.CheckpointStats.commit:type_name -> node.v1.CheckpointStats.PartTime
+	55, // 51: node.v1.CheckpointStats.bucket:type_name -> node.v1.CheckpointStats.Bucket
+	54, // 52: node.v1.CheckpointStats.durations:type_name -> node.v1.CheckpointStats.Durations
+	58, // 53: node.v1.TunerStatus.knobs:type_name -> node.v1.TunerStatus.Knob
+	59, // 54: node.v1.TunerStatus.counts:type_name -> node.v1.TunerStatus.Counts
+	60, // 55: node.v1.TunerStatus.steps:type_name -> node.v1.TunerStatus.Step
+	62, // 56: node.v1.TunerStatus.trace:type_name -> node.v1.TunerStatus.Point
+	63, // 57: node.v1.TunerStatus.rejections:type_name -> node.v1.TunerStatus.Rejection
+	5,  // 58: node.v1.JobStats.ProcessesEntry.value:type_name -> node.v1.ProcessStats
+	68, // 59: node.v1.JobStats.StepTrouble.since:type_name -> google.protobuf.Timestamp
+	68, // 60: node.v1.JobStats.Past.time:type_name -> google.protobuf.Timestamp
+	23, // 61: node.v1.JobStats.Past.waiters:type_name -> node.v1.JobStats.Waiter
+	24, // 62: node.v1.JobStats.Past.drops:type_name -> node.v1.JobStats.Drop
+	25, // 63: node.v1.JobStats.Past.losses:type_name -> node.v1.JobStats.Loss
+	68, // 64: node.v1.JobStats.Past.as_of:type_name -> google.protobuf.Timestamp
+	1,  // 65: node.v1.JobStats.Schedule.bound:type_name -> node.v1.IntervalRule
+	2,  // 66: node.v1.JobStats.Schedule.conflict:type_name -> node.v1.GoalConflict
+	68, // 67: node.v1.JobStats.Wait.since:type_name -> google.protobuf.Timestamp
+	33, // 68: node.v1.TaskStats.Splits.lowest:type_name -> node.v1.TaskStats.Split
+	33, // 69: node.v1.TaskStats.Splits.highest:type_name -> node.v1.TaskStats.Split
+	0,  // 70: node.v1.GovernorStats.Reason.rate_bound:type_name -> node.v1.FlowLimit
+	0,  // 71: node.v1.GovernorStats.Reason.window_bound:type_name -> node.v1.FlowLimit
+	2,  // 72: node.v1.GovernorStats.Reason.conflict:type_name -> node.v1.GoalConflict
+	51, // 73: node.v1.BalanceStats.StepsEntry.value:type_name -> node.v1.BalanceStats.KeyedStep
+	52, // 74: node.v1.BalanceStats.KeyedStep.grid:type_name -> node.v1.BalanceStats.Grid
+	53, // 75: node.v1.BalanceStats.KeyedStep.hot_keys:type_name -> node.v1.BalanceStats.HotKeys
+	68, // 76: node.v1.CheckpointStats.Completed.at:type_name -> google.protobuf.Timestamp
+	57, // 77: node.v1.CheckpointStats.Completed.disk:type_name -> node.v1.CheckpointStats.PartTime
+	68, // 78: node.v1.TunerStatus.Step.at:type_name -> google.protobuf.Timestamp
+	64, // 79: node.v1.TunerStatus.Step.from:type_name -> node.v1.TunerStatus.Step.FromEntry
+	65, // 80: node.v1.TunerStatus.Step.to:type_name -> node.v1.TunerStatus.Step.ToEntry
+	61, // 81: node.v1.TunerStatus.Step.before:type_name -> node.v1.TunerStatus.Measurement
+	61, // 82: node.v1.TunerStatus.Step.after:type_name -> node.v1.TunerStatus.Measurement
+	68, // 83: node.v1.TunerStatus.Point.at:type_name -> google.protobuf.Timestamp
+	68, // 84: node.v1.TunerStatus.Rejection.at:type_name -> google.protobuf.Timestamp
+	66, // 85: node.v1.TunerStatus.Rejection.from:type_name -> node.v1.TunerStatus.Rejection.FromEntry
+	67, // 86: node.v1.TunerStatus.Rejection.to:type_name -> node.v1.TunerStatus.Rejection.ToEntry
+	87, // [87:87] is the sub-list for method output_type
+	87, // [87:87] is the sub-list for method input_type
+	87, // [87:87] is the sub-list for extension type_name
+	87, // [87:87] is the sub-list for extension extendee
+	0,  // [0:87] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_stats_proto_init() }
@@ -6666,7 +6755,7 @@ func file_node_v1_stats_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_v1_stats_proto_rawDesc), len(file_node_v1_stats_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   64,
+			NumMessages:   65,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

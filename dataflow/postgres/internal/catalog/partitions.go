@@ -4,8 +4,6 @@ import (
 	"context"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
 )
 
 // A Partition has those fields of a [Leaf] that change when rows come or go without a message in the stream.
@@ -31,13 +29,4 @@ func Partitions(ctx context.Context, conn *pgx.Conn, table uint32) ([]Partition,
 		err = row.Scan(&p.OID, &p.File, &p.Link)
 		return p, err
 	})
-}
-
-// Flushed returns the end of the durable WAL. Unlike [Flush], it writes nothing.
-func Flushed(ctx context.Context, conn *pgx.Conn) (end position.LSN, err error) {
-	var text string
-	if err = conn.QueryRow(ctx, "SELECT pg_current_wal_flush_lsn()::text").Scan(&text); err == nil {
-		err = end.UnmarshalText([]byte(text))
-	}
-	return end, err
 }

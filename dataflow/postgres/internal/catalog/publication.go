@@ -147,18 +147,14 @@ func (s *Server) breaksUpdates(p *Publication, t *Table) bool {
 	return s.Version >= 18 && !p.HasGenerated && t.logsGenerated()
 }
 
-// Withdraw returns the statement that removes all other tables from a publication, or "" if it has none.
-func (p *Publication) Withdraw(keep []*Table) string {
-	var names []string
+// Withdraw returns the statements that remove all other tables from a publication. Each locks only one table.
+func (p *Publication) Withdraw(keep []*Table) (statements []string) {
 	for oid, m := range p.Members {
 		if !slices.ContainsFunc(keep, func(t *Table) bool { return t.OID == oid }) {
-			names = append(names, m.SQL)
+			statements = append(statements, "ALTER PUBLICATION "+p.sql()+" DROP TABLE "+m.SQL)
 		}
 	}
-	if len(names) == 0 {
-		return ""
-	}
-	return "ALTER PUBLICATION " + p.sql() + " DROP TABLE " + strings.Join(names, ", ")
+	return statements
 }
 
 // CheckOwner returns an error unless the user may publish the tables.

@@ -90,7 +90,7 @@ func (p *Position) Changed() {
 	p.encoded, p.Loading, p.BadRows, p.Edits = nil, false, 0, p.Edits+1
 	for _, t := range p.Tables {
 		p.BadRows += t.Bad.Count
-		p.Loading = p.Loading || !t.isRead() || t.Round != 0 || len(t.Gaps) > 0 || t.Counting.Lost != ""
+		p.Loading = p.Loading || t.IsLoading()
 	}
 }
 

@@ -68,6 +68,11 @@ func (t *Table) IsEmpty() bool { return t.IsUntouched() && !t.IsAgain && t.Resum
 // isRead reports whether the flow has all rows, as of the position in the stream.
 func (t *Table) isRead() bool { return t.Done && t.From == 0 && t.End == 0 }
 
+// IsLoading reports whether the flow's rows may differ from those of the table at the position in the stream.
+func (t *Table) IsLoading() bool {
+	return !t.isRead() || t.Round != 0 || len(t.Gaps) > 0 || t.Counting.Lost != ""
+}
+
 // WantsRange reports whether the next range may be read, once the transactions in Unseen are visible.
 func (t *Table) WantsRange() bool { return !t.Done && t.From == 0 && !t.Waits && t.End == 0 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/postgres"
@@ -137,6 +139,10 @@ func writtenRows(t *connector.Table) postgres.Dynamic[row] {
 	d := postgres.Dynamic[row](rowformat.Cells(t))
 	creates := cmp.Or(t.Options.OneOf("create", "table", "index", "nothing"), "table")
 	d.CreatesTable, d.CreatesIndex = creates == "table", creates != "nothing"
+	if schema := t.Options.Text("ledger"); schema != "" {
+		d.Ledger = pgx.Identifier{schema}.Sanitize()
+	}
+	d.Yields = t.Options.Bool("yield", false)
 	return d
 }
 
