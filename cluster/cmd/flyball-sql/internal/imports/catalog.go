@@ -2,6 +2,7 @@ package imports
 
 import (
 	"context"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -14,6 +15,8 @@ type catalog struct {
 	// The time zone and the search path with which the user's sessions begin.
 	zone string
 	path []string
+
+	patience time.Duration // see [catalog.briefly]
 }
 
 // printPath is the search path of the definitions that the server prints.
@@ -24,11 +27,10 @@ var printPath = []string{"pg_catalog", "public"}
 const printSettings = `
 SET LOCAL search_path = pg_catalog; SET LOCAL timezone = 'UTC'; SET LOCAL datestyle = 'ISO, YMD';
 SET LOCAL intervalstyle = postgres; SET LOCAL extra_float_digits = 3; SET LOCAL bytea_output = hex;
-SET LOCAL standard_conforming_strings = on; SET LOCAL quote_all_identifiers = off; SET LOCAL jit = off;
-SET LOCAL lock_timeout = '1 min'`
+SET LOCAL standard_conforming_strings = on; SET LOCAL quote_all_identifiers = off; SET LOCAL jit = off`
 
 func openCatalog(ctx context.Context, conn *pgx.Conn) (*catalog, error) {
-	tx, err := conn.BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
+	tx, err := conn.BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead})
 	if err != nil {
 		return nil, err
 	}
@@ -76,8 +78,12 @@ func withPath[T any](ctx context.Context, c *catalog, setting, query string, arg
 }
 
 // print returns the result of a call in pg_catalog that prints a definition, with the search path printPath.
-func (c *catalog) print(ctx context.Context, call string, args ...any) (string, error) {
-	return withPath[string](ctx, c, "public", "SELECT pg_catalog."+call, args...)
+func (c *catalog) print(ctx context.Context, call string, args ...any) (text string, err error) {
+	err = c.briefly(ctx, func() error {
+		text, err = withPath[string](ctx, c, "public", "SELECT pg_catalog."+call, args...)
+		return err
+	})
+	return text, err
 }
 
 // findNames has the queries for the objects with the name $1 in the schemas $2, in the order of those.

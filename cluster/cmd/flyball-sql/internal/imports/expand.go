@@ -155,6 +155,7 @@ func (e *expansion) open(ctx context.Context, st *outline.Statement) (*database,
 		_ = conn.Close(ctx) // the first error counts
 		return nil, fmt.Errorf("read the catalog: %w", err)
 	}
+	c.patience = scriptPatience
 	e.databases[address] = newDatabase(c, e.all)
 	return e.databases[address], nil
 }

@@ -57,10 +57,11 @@ type Closure struct {
 	Functions []Function
 }
 
-// Declare returns the closure of the relations with some OIDs. Options returns the options of a table other than
-// connector and table. The connection must not be in a transaction.
+// Declare returns the closure of some inputs. Options returns the options of a table other than connector and table.
+// Earlier is the script that the result replaces, or "". The connection must not be in a transaction. If a migration
+// has locked one of the tables, Declare fails with SQLSTATE 55P03.
 func Declare(
-	ctx context.Context, conn *pgx.Conn, options func(Table) map[string]string, relations ...uint32,
+	ctx context.Context, conn *pgx.Conn, options func(Table) map[string]string, earlier string, inputs ...Input,
 ) (*Closure, error) {
 	c, err := openCatalog(ctx, conn)
 	if err != nil {
@@ -70,14 +71,13 @@ func Declare(
 
 	all := newDeclarations()
 	db := newDatabase(c, all)
-	for _, oid := range relations {
-		r, err := db.relation(ctx, oid)
-		if err == nil {
-			err = db.use(ctx, r, r.columnNames())
-		}
-		if err != nil {
+	for _, in := range inputs {
+		if err := db.declareInput(ctx, in); err != nil {
 			return nil, err
 		}
+	}
+	if err := db.keepColumns(ctx, earlier); err != nil {
+		return nil, err
 	}
 	if err := db.checkOperators(ctx); err != nil {
 		return nil, err

@@ -55,7 +55,11 @@ func (d *database) declare(ctx context.Context, r *relation) (err error) {
 	case r.Kind != 'r' && r.Kind != 'p':
 		return refuse("the foreign table or sequence "+r.label(), unpublished)
 	}
-	if r.columns, err = list[columnEntry](ctx, d.catalog, describeColumns, r.OID); err != nil {
+	err = d.briefly(ctx, func() error { // the formula of a generated column needs a lock
+		r.columns, err = list[columnEntry](ctx, d.catalog, describeColumns, r.OID)
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	if len(r.columns) == 0 {
@@ -115,43 +119,53 @@ func (d *database) refer(ctx context.Context, r *relation, ref *outline.Referenc
 }
 
 func (d *database) declareView(ctx context.Context, r *relation) error {
-	s, definition, err := d.parseView(ctx, r)
+	v, err := d.readView(ctx, r, r.OID)
 	if err != nil {
 		return err
 	}
-	dependencies, err := list[dependency](ctx, d.catalog, describeDependencies, r.OID)
-	if err != nil {
-		return err
-	}
-	calls := map[uint32]bool{}
-	for _, x := range dependencies {
+	return d.addView(ctx, r, v)
+}
+
+// addView imports the objects that a view uses, and adds its declaration.
+func (d *database) addView(ctx context.Context, r *relation, v viewEntry) error {
+	s, calls := v.declaration, map[uint32]bool{}
+	for _, x := range v.dependencies {
 		calls[x.OID] = false
 	}
 	edits, err := d.follow(ctx, s, s.Statements[0].References, search{printPath, calls})
 	if err != nil {
 		return err
 	}
-	for _, x := range dependencies { // the binder would take a built-in operator or cast for it
+	for _, x := range v.dependencies { // the binder would take a built-in operator or cast for it
 		if !calls[x.OID] && !x.InExtension {
 			return s.Locate(0, refuse("the user-defined operator or cast with "+x.Description, "call its function"))
 		}
 	}
 	d.all.views = append(d.all.views, edited(s.Text, edits))
-	d.reached.Views = append(d.reached.Views, View{r.Object, r.Kind == 'm', definition})
+	d.reached.Views = append(d.reached.Views, View{r.Object, r.Kind == 'm', v.query})
 	return nil
 }
 
-// parseView returns the declaration of a view, and its query. The server promises the meaning only of the form with
-// all parentheses, so the other one serves only if those are nested too deep.
-func (d *database) parseView(ctx context.Context, r *relation) (s *outline.Script, query string, err error) {
+// A viewEntry describes a view.
+type viewEntry struct {
+	query        string
+	declaration  *outline.Script
+	dependencies []dependency
+}
+
+// readView describes the view with an OID under the name of a relation. The server promises the meaning only of the
+// form with all parentheses, so the other one serves only if those are nested too deep.
+func (d *database) readView(ctx context.Context, r *relation, oid uint32) (v viewEntry, err error) {
 	for _, isPretty := range []bool{false, true} {
-		if query, err = d.print(ctx, "pg_get_viewdef($1::pg_catalog.oid, $2::boolean)", r.OID, isPretty); err != nil {
-			return nil, "", err
+		if v.query, err = d.print(ctx, "pg_get_viewdef($1::pg_catalog.oid, $2::boolean)", oid, isPretty); err != nil {
+			return v, err
 		}
-		query = strings.TrimSuffix(strings.TrimSpace(query), ";")
-		if s, err = parseDefinition("view "+r.label(), "CREATE VIEW "+r.local.String()+" AS "+query); err == nil {
-			return s, query, nil
+		v.query = strings.TrimSuffix(strings.TrimSpace(v.query), ";")
+		v.declaration, err = parseDefinition("view "+r.label(), "CREATE VIEW "+r.local.String()+" AS "+v.query)
+		if err == nil {
+			v.dependencies, err = list[dependency](ctx, d.catalog, describeDependencies, oid)
+			return v, err
 		}
 	}
-	return nil, "", err
+	return v, err
 }

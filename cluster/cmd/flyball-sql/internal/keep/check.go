@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -27,40 +29,66 @@ func (k *keeper) check(ctx context.Context, names []string) error {
 	if err != nil {
 		return err
 	}
-	j := cmp.Or(findJob(jobs, cmp.Or(k.jobName, defaultJob)), &job{Publication: k.Publication})
-	out, refused := k.host.Stdout(), 0
-	var setup setupError
+	j := cmp.Or(findJob(jobs, cmp.Or(k.jobName, defaultJob)), k.newJob())
+	out := k.host.Stdout()
+	var fit []*view
+	var setup error // the latest that the administrator's script mends
+	k.acceptOrder(views...)
 	for _, v := range views {
 		var why error
 		if v.Source.OID != 0 {
-			why = k.examine(ctx, jobs, j, v)
+			why = k.db.patiently(ctx, func() error { return k.examine(ctx, jobs, j, v) })
 		}
-		if errors.As(why, &setup) {
-			why = withoutSetup(why)
+		if rest := withoutSetup(why); why != nil && rest == nil || errors.As(why, new(setupError)) {
+			setup, why = why, rest
 		}
 		switch {
 		case k.db.IsClosed() || ctx.Err() != nil:
 			return cmp.Or(ctx.Err(), why)
 		case why != nil && why != errOwnTable:
-			refused++
-			fmt.Fprintf(out, "%s: no\n    %s\n", v.Source.SQL, indent(why.Error()))
+			fmt.Fprintf(out, "%s: no\n    %s\n", v.Source.SQL, indent(cmp.Or(withoutSetup(why), why).Error()))
 		case v.Target.OID != 0:
+			fit = append(fit, v)
 			fmt.Fprintf(out, "%s: kept in %s\n", v.Source.SQL, v.Target.SQL)
 		default:
+			fit = append(fit, v)
 			fmt.Fprintf(out, "%s: yes\n", v.Source.SQL)
 		}
-		for _, text := range v.warnings {
-			fmt.Fprintf(out, "    warning: %s\n", indent(text))
+		for _, text := range slices.Concat(slices.Collect(strings.Lines(v.Warning)), v.remarks) {
+			fmt.Fprintf(out, "    warning: %s\n", indent(strings.TrimSpace(text)))
 		}
 	}
-	if setup.error != nil {
-		return &command.ExitError{Code: exitNo, Err: fmt.Errorf("%d of %d views would qualify; set up replication, "+
-			"and check again:\n    %w", len(views)-refused, len(views), indented{setup})}
+
+	if setup == nil {
+		fmt.Fprintf(out, "%d of %d views can be kept\n", len(fit), len(views))
 	}
-	if refused > 0 && len(names) > 0 {
+	if len(fit) > 0 {
+		if err := k.advise(ctx, j, fit, len(jobs) == 0); err != nil {
+			return err
+		}
+	}
+	switch refused := len(views) - len(fit); {
+	case setup != nil && (errors.As(setup, new(setupError)) || len(names) > 0):
+		return &command.ExitError{Code: exitNo, Err: fmt.Errorf("%d of %d views would qualify after the set-up; "+
+			"this user cannot keep them yet:\n    %w", len(fit), len(views), indented{setup})}
+	case setup != nil:
+		fmt.Fprintf(out, "%d of %d views can be kept after the set-up\n", len(fit), len(views))
+	case refused > 0 && len(names) > 0:
 		return &command.ExitError{Code: exitNo, Err: fmt.Errorf("%d of %d views cannot be kept", refused, len(views))}
 	}
-	_, err = fmt.Fprintf(out, "%d of %d views can be kept\n", len(views)-refused, len(views))
+	return nil
+}
+
+// advise prints the administrator's script for some views, and the warnings about the server.
+func (k *keeper) advise(ctx context.Context, j *job, views []*view, isFirst bool) error {
+	out := k.host.Stdout()
+	if err := k.printSetup(ctx, out, j, views, isFirst); err != nil {
+		return err
+	}
+	warnings, err := k.db.serverWarnings(ctx)
+	for _, text := range warnings {
+		fmt.Fprintln(out, "warning:", text)
+	}
 	return err
 }
 

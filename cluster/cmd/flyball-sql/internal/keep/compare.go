@@ -1,39 +1,73 @@
 package keep
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 )
 
 // A comparison is the outcome for one table.
 type comparison struct {
-	rows      int64 // of the view
-	differing int64
-	examples  []string
+	rows, held int64 // of the view, and of the table
+	differing  int64
+	isCertain  bool // the table has none of the view's possible answers
+	examples   []string
 }
 
-// listTypes has the name of each column's type, or of the base of its domain.
+// listTypes has the name of the type of each of the columns $2 of table $1, or of the base of its domain.
 const listTypes = `
-WITH RECURSIVE types (attnum, oid) AS (
-	SELECT attnum, atttypid FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped
-	UNION ALL SELECT attnum, typbasetype FROM types JOIN pg_type USING (oid) WHERE typbasetype <> 0
+WITH RECURSIVE types (name, oid) AS (
+	SELECT attname::text, atttypid FROM pg_attribute WHERE attrelid = $1 AND attname = ANY ($2)
+	UNION ALL SELECT name, typbasetype FROM types JOIN pg_type USING (oid) WHERE typbasetype <> 0
 )
-SELECT typname::text FROM types JOIN pg_type USING (oid) WHERE typbasetype = 0 ORDER BY attnum`
+SELECT typname::text FROM types JOIN pg_type USING (oid) WHERE typbasetype = 0 ORDER BY array_position($2, name)`
 
-func (d *database) compare(ctx context.Context, table relation, query string) (c comparison, _ error) {
-	types, err := d.texts(ctx, listTypes, table.OID)
+// compare compares some columns of a table with a query. If they differ, it compares what the query determines.
+func (d *database) compare(
+	ctx context.Context, table relation, query string, columns []string, l leeway,
+) (c comparison, _ error) {
+	types, err := d.texts(ctx, listTypes, table.OID, columns)
 	if err != nil {
 		return c, err
 	}
-	err = d.QueryRow(ctx, differences(query, "TABLE "+table.SQL, types)).Scan(&c.rows, &c.differing, &c.examples)
+	var quoted []string
+	for _, name := range columns {
+		quoted = append(quoted, identifier(name))
+	}
+	got := "SELECT " + strings.Join(quoted, ", ") + " FROM " + table.SQL
+	err = d.QueryRow(ctx, differences(query, got, types)).Scan(&c.rows, &c.held, &c.differing, &c.examples)
+	if err != nil || c.differing == 0 {
+		return c, err
+	}
+	c.isCertain = c.rows != c.held && (!l.isCountOpen || c.held == 0)
+	if c.isCertain || l.areRowsOpen {
+		return c, nil
+	}
+
+	for i, name := range columns {
+		types[i] = cmp.Or(map[openness]string{permuted: anyOrder, open: anyValue}[l.columns[name]], types[i])
+	}
+	if c.isCertain = !slices.Contains(types, anyOrder) && !slices.Contains(types, anyValue); c.isCertain {
+		return c, nil
+	}
+	var rest comparison
+	err = d.QueryRow(ctx, differences(query, got, types)).Scan(&rest.rows, &rest.held, &rest.differing, &rest.examples)
+	if rest.isCertain = rest.differing > 0; rest.isCertain {
+		return rest, err
+	}
 	return c, err
 }
+
+// These stand for the types of columns that a query leaves open.
+const anyOrder, anyValue = "in any order", "of any value"
 
 // normalForms has an expression for each type whose equal values may have different texts. A group may show any one.
 var normalForms = map[string]string{
 	"numeric": "trim_scale(%s)", "citext": "lower(%s::text)", "_citext": "lower(%s::text)", "bpchar": "%s::text",
 	"interval": "justify_interval(%s)", "json": "%s::jsonb",
+	anyOrder: `ARRAY(SELECT c FROM string_to_table(%s::text, NULL) c ORDER BY c COLLATE "C")`, anyValue: "num_nulls(%s) * 0",
 }
 
 // tolerances has the relative error of floats that passes, because their sums depend on the order of the rows.
@@ -42,11 +76,11 @@ var tolerances = map[string]string{"float4": "1e-4", "float8": "1e-9"}
 // pairRows pairs the rows of two sides that have the same key, in the order of their floats.
 const pairRows = `
 WITH pairs AS (
-	SELECT a.key IS NOT NULL AS is_wanted, CASE WHEN (a.key = b.key%s) IS NOT TRUE
+	SELECT a.key IS NOT NULL AS is_wanted, b.key IS NOT NULL AS is_held, CASE WHEN (a.key = b.key%s) IS NOT TRUE
 		THEN concat_ws(', ', 'the view has ' || a.shown, 'the table has ' || b.shown) END AS difference
 	FROM (%s) a FULL JOIN (%s) b ON a.key = b.key AND a.n = b.n
 )
-SELECT count(*) FILTER (WHERE is_wanted), count(difference),
+SELECT count(*) FILTER (WHERE is_wanted), count(*) FILTER (WHERE is_held), count(difference),
 	ARRAY(SELECT difference FROM pairs WHERE difference IS NOT NULL ORDER BY substring(difference, '\(.*') LIMIT 10)
 FROM pairs`
 

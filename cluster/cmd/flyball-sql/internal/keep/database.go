@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,7 +31,8 @@ const lockClass = 0x6b656570
 // A database is a session with the search path of its user.
 type database struct {
 	*pgx.Conn
-	address string // a URL, env:NAME or @FILE
+	address  string // a URL, env:NAME or @FILE
+	defaults string // with which the session has begun; see defaultsSQL
 }
 
 // export sets the variables to the present URL.
@@ -58,13 +60,19 @@ func (d *database) export() (err error) {
 	return errors.Join(err, os.Setenv(stateVariable, encode()))
 }
 
+// defaultsSQL is an expression with the settings with which new sessions of the user begin, besides those of the server.
+const defaultsSQL = `ARRAY(SELECT setconfig::text FROM pg_db_role_setting
+	WHERE setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
+		AND setrole IN (0, quote_ident(current_user)::regrole::oid) ORDER BY setdatabase, setrole)::text`
+
 func (d *database) connect(ctx context.Context) error {
 	conn, err := postgres.Database{URL: "env:" + urlVariable}.Connect(ctx)
 	if err != nil {
 		return fmt.Errorf("connect to the database: %w", err)
 	}
 	d.Conn = conn
-	return d.exec(ctx, "SET jit = off") // it would take longer than the queries of the catalog
+	// JIT would take longer than the queries of the catalog.
+	return d.QueryRow(ctx, "SELECT set_config('jit', 'off', false), "+defaultsSQL).Scan(nil, &d.defaults)
 }
 
 func (d *database) close() {
@@ -96,10 +104,27 @@ func (d *database) execEach(ctx context.Context, query string, args ...any) erro
 	return d.exec(ctx, strings.Join(statements, "; "))
 }
 
+// limitLocks ends a wait for a lock long before the default deadlock_timeout. Otherwise the server might end a deadlock
+// by aborting a migration.
+const limitLocks = "SET LOCAL lock_timeout = '100ms'"
+
 // atomically calls f in a transaction, in which the server prints all names with their schemas.
 func (d *database) atomically(ctx context.Context, f func() error) error {
-	const begin = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL search_path = ''; SET LOCAL lock_timeout = '5s'"
+	const begin = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL search_path = ''; " + limitLocks
 	return pgx.BeginTxFunc(ctx, d.Conn, pgx.TxOptions{BeginQuery: begin}, func(pgx.Tx) error { return f() })
+}
+
+// patience is the time for which a command repeats what a migration prevents.
+const patience = time.Minute
+
+// patiently calls f until no migration is in its way.
+func (d *database) patiently(ctx context.Context, f func() error) error {
+	for giveUp := time.Now().Add(patience); ; {
+		err := f()
+		if !isMigrating(err) || time.Now().After(giveUp) || pause(ctx, time.Second) != nil {
+			return err
+		}
+	}
 }
 
 // exclusively calls f while no other command changes jobs.
@@ -116,14 +141,17 @@ func (d *database) exclusively(ctx context.Context, f func() error) error {
 
 // Codes of errors.
 const (
-	cannotConnectNow      = "57P03"
-	hasDependents         = "2BP01"
-	idleTimeout           = "25P03"
-	insufficientPrivilege = "42501"
-	lockTimeout           = "55P03"
-	objectInUse           = "55006"
-	queryCanceled         = "57014"
-	undefinedTable        = "42P01"
+	cannotConnectNow       = "57P03"
+	hasDependents          = "2BP01"
+	idleTimeout            = "25P03"
+	insufficientPrivilege  = "42501"
+	lockTimeout            = "55P03"
+	notInPrerequisiteState = "55000"
+	objectInUse            = "55006"
+	queryCanceled          = "57014"
+	undefinedFunction      = "42883"
+	undefinedSchema        = "3F000"
+	undefinedTable         = "42P01"
 )
 
 // serverError returns the server's error in err, or an empty one.
@@ -132,6 +160,11 @@ func serverError(err error) *pgconn.PgError {
 		return e
 	}
 	return new(pgconn.PgError)
+}
+
+// isMissing reports whether an error is for a schema, a table or a function that does not exist.
+func isMissing(err error) bool {
+	return slices.Contains([]string{undefinedFunction, undefinedSchema, undefinedTable}, serverError(err).Code)
 }
 
 func identifier(parts ...string) string { return pgx.Identifier(parts).Sanitize() }

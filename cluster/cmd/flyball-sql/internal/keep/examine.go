@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -16,42 +17,56 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql"
 )
 
-var (
-	errOfReader = errors.New("its rows depend on the reader")
-	errOwnTable = errors.New("it reads its own table")
-)
+var errOwnTable = errors.New("it reads its own table")
 
 // examine returns why a job cannot keep a view as it is now. Otherwise it prepares v for the script. It changes
 // nothing in the database.
 func (k *keeper) examine(ctx context.Context, jobs []*job, j *job, v *view) error {
-	c, err := k.db.declareTrial(ctx, j, v.Source)
+	now := *v
+	now.FollowsQuery, now.Problem, now.IsClosed, now.IsSuspended, now.IsRefused = false, "", false, false, false
+	c, err := k.db.declareTrial(ctx, j, &now)
 	if err != nil {
 		return err
 	}
 	if err := checkLoops(c, jobs, v); err != nil {
 		return err
 	}
-	if err := k.db.checkReaders(ctx, c); err != nil {
+	if now.IsSecured, err = k.db.checkReaders(ctx, c, v.Source.OID); err != nil {
 		return err
 	}
 	if err := k.db.checkPartitions(ctx, j, c); err != nil {
 		return err
 	}
-	now := *v
-	now.input, now.Problem, now.IsClosed, now.IsSuspended = v.Source, "", false, false
 	if err := k.db.describe(ctx, c, &now); err != nil {
 		return err
 	}
-	errOfTable := k.planTable(ctx, &now)
-	g, err := compile(c.Text + now.sink())
+	err = errors.Join(k.planTable(ctx, &now, v), k.db.checkScript(ctx, j, &now, c))
+	if err == nil {
+		*v = now
+	} else if v.isNew() { // for -check
+		v.Relations, v.Functions, v.Warning, v.remarks = now.Relations, now.Functions, now.Warning, now.remarks
+	}
+	return err
+}
+
+// checkScript compiles the closure of a view, checks its sources, and sets its digest and its warnings.
+func (d *database) checkScript(ctx context.Context, j *job, v *view, c *imports.Closure) error {
+	g, err := compile(c.Text + j.sink(v))
 	if err != nil {
 		return err
 	}
-	now.warnings, err = k.db.checkSources(ctx, c, g)
-	if err = errors.Join(errOfTable, err); err == nil {
-		*v = now
+	divergences, err := d.findDivergences(ctx, c, g)
+	if err != nil {
+		return err
 	}
-	return err
+	warnings, refusal := v.accept(divergences)
+	guards, err := d.texts(ctx, listGuards, v.Target.OID)
+	if err != nil {
+		return err
+	}
+	v.Warning = strings.Join(slices.Concat(warnings, guards), "\n")
+	v.remarks, err = d.checkSources(ctx, j, c, g)
+	return errors.Join(refusal, err)
 }
 
 // checkLoops refuses a view of a kept table, whose changes would come behind the mark that vouches for them.
@@ -69,30 +84,6 @@ func checkLoops(c *imports.Closure, jobs []*job, v *view) error {
 		}
 	}
 	return nil
-}
-
-// checkReaders returns an [errOfReader] unless all readers get the same rows.
-func (d *database) checkReaders(ctx context.Context, c *imports.Closure) error {
-	var errs []error
-	check := func(kind string, o imports.Object, text string) {
-		if input := readerInput(text); input != "" {
-			errs = append(errs, fmt.Errorf("%w: %s %s uses %s; keep a view without that, and filter its table in "+
-				"another view", errOfReader, kind, o.Name, input))
-		}
-	}
-	for _, v := range c.Views {
-		check("view", v.Object, v.Definition)
-	}
-	for _, f := range c.Functions {
-		check("function", f.Object, f.Definition)
-	}
-	const query = "SELECT oid::regclass::text FROM pg_class WHERE oid = ANY ($1) AND relrowsecurity ORDER BY 1"
-	secured, err := d.texts(ctx, query, relationsOf(c))
-	for _, table := range secured {
-		errs = append(errs, fmt.Errorf("%w: table %s has row security; write the result with a script and the "+
-			"command run, to a table with policies of your own", errOfReader, table))
-	}
-	return errors.Join(append(errs, err)...)
 }
 
 // checkPartitions refuses to publish a table whose future partitions would have no replica identity. They inherit a
@@ -116,7 +107,9 @@ func relationsOf(c *imports.Closure) (oids []uint32) {
 		oids = append(oids, t.OID)
 	}
 	for _, v := range c.Views {
-		oids = append(oids, v.OID)
+		if v.OID != 0 { // it is no stored query
+			oids = append(oids, v.OID)
+		}
 	}
 	return oids
 }

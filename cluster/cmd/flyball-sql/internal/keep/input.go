@@ -13,6 +13,14 @@ import (
 
 var errDropped = errors.New("the view is dropped; create it again")
 
+// input returns what the script reads for a view.
+func (v *view) input() imports.Input {
+	if v.FollowsQuery {
+		return imports.Input{Object: imports.Object{Schema: ownSchema, Name: v.step()}, Query: v.Query}
+	}
+	return imports.Input{Object: imports.Object{OID: v.Source.OID, Schema: v.Source.Schema, Name: v.Source.Name}}
+}
+
 // chooseInput lets a table follow its view. If that is dropped or no longer qualifies, the table follows the stored
 // query. If that does not qualify either, the table is suspended: the script leaves it out.
 //
@@ -24,12 +32,14 @@ func (k *keeper) chooseInput(ctx context.Context, jobs []*job, j *job, v *view) 
 			return why
 		}
 	}
+	v.FollowsQuery, v.IsRefused = true, false
+	v.abandonSuccessor()
 	c, err := k.db.revive(ctx, j, v)
 	if err == nil {
 		if why == errDropped || why == errOwnTable {
 			why = nil
 		}
-		if err := k.db.checkReaders(ctx, c); err != nil {
+		if _, err := k.db.checkReaders(ctx, c, 0); err != nil && !(v.IsSecured && v.Source.Kind == "m" && why != nil) {
 			why = err
 		}
 		err = k.db.examineStored(ctx, j, v, c)
@@ -38,18 +48,24 @@ func (k *keeper) chooseInput(ctx context.Context, jobs []*job, j *job, v *view) 
 		return all
 	}
 
-	v.Problem, v.IsSuspended = "", err != nil
-	v.IsClosed = errors.Is(why, errOfReader) || v.IsClosed && v.IsSuspended
+	v.Problem, v.IsSuspended = "", false
+	v.IsClosed = errors.Is(why, errOfReader) || v.IsClosed && err != nil
 	if why == nil || why == errDropped || why == errOwnTable { // otherwise the user has to fix the view anyway
 		why = errors.Join(err, why)
 	}
-	if why != nil {
+	if err != nil {
+		v.suspend(why.Error())
+	} else if why != nil {
 		v.Problem = why.Error()
 	}
-	if v.IsSuspended {
-		v.Problem += "\nor to give the table up, run: keep -remove URL " + v.Name
-	}
 	return nil
+}
+
+// suspend takes a table out of the script.
+func (v *view) suspend(why string) {
+	v.Problem = why + "\nor to give the table up, run: keep -remove URL " + v.Name
+	v.IsSuspended, v.Digest = true, ""
+	v.abandonSuccessor()
 }
 
 // concernsAll reports whether an error says nothing about the view at which it has occurred.
@@ -60,23 +76,18 @@ func (d *database) concernsAll(ctx context.Context, err error) bool {
 // isTransient reports whether an error is one of connections, conflicts, resources or timeouts.
 func isTransient(err error) bool {
 	isOf := func(class string) bool { return strings.HasPrefix(serverError(err).Code, class) }
-	return operator.IsUnavailable(err) || slices.ContainsFunc([]string{"08", "40", "53", "57", lockTimeout}, isOf)
+	return operator.IsUnavailable(err) || isMigrating(err) || slices.ContainsFunc([]string{"08", "40", "53", "57"}, isOf)
 }
 
-// revive makes the stored query the input of a table.
-func (d *database) revive(ctx context.Context, j *job, v *view) (_ *imports.Closure, err error) {
+// revive returns the closure of the stored query of a table.
+func (d *database) revive(ctx context.Context, j *job, v *view) (*imports.Closure, error) {
 	if v.Target.OID == 0 {
 		return nil, errors.New("its table is gone")
 	}
-	name := identifier("pg_temp", v.step())
-	if err := d.exec(ctx, "CREATE VIEW "+name+" AS "+v.Query); err != nil {
+	c, err := d.declareTrial(ctx, j, v)
+	if errors.As(err, new(imports.QueryError)) {
 		return nil, fmt.Errorf("its stored query fails: %w", err)
-	}
-	if v.input, err = d.find(ctx, name); err != nil {
-		return nil, err
-	}
-	c, err := d.declareTrial(ctx, j, v.input)
-	if err != nil {
+	} else if err != nil {
 		return nil, err
 	}
 	v.Functions = functionsOf(c)
@@ -90,20 +101,20 @@ func (d *database) revive(ctx context.Context, j *job, v *view) (_ *imports.Clos
 
 // examineStored returns why a table cannot follow its revived query.
 func (d *database) examineStored(ctx context.Context, j *job, v *view, c *imports.Closure) error {
-	want, have, err := d.columns(ctx, v)
+	want, err := d.columnsOfQuery(ctx, v.Query)
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(want, func(column string) bool { return !slices.Contains(have, column) }) {
+	have, err := d.columnsOf(ctx, v.Target)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(want, func(c column) bool { return !slices.Contains(have, c) }) {
 		return fmt.Errorf("its stored query has other columns now; alter %s to have (%s)", v.Target.SQL,
-			strings.Join(want, ", "))
+			strings.Join(definitionsOf(want), ", "))
 	}
 	if err := d.checkPartitions(ctx, j, c); err != nil {
 		return err
 	}
-	g, err := compile(c.Text + v.sink())
-	if err == nil {
-		v.warnings, err = d.checkSources(ctx, c, g)
-	}
-	return err
+	return d.checkScript(ctx, j, v, c)
 }

@@ -22,9 +22,8 @@ var phrases = map[string]string{
 
 	"import the schema again, or add the label to CREATE TYPE": "keep takes up a new label by itself in a moment",
 
-	"The table's option on_error = 'drop' counts and skips such rows": "Correct or delete the row",
-	"; to go on without such rows, give the table the option on_error = 'drop'": "; drop the constraint, unique " +
-		"index or trigger that refuses the row",
+	"The table's option on_error = 'drop' counts and skips such rows":           "Correct or delete the row",
+	"; to go on without such rows, give the table the option on_error = 'drop'": "",
 	"The query failed. Fix it and rerun; with -state the script resumes from its last commit.": "The tables keep " +
 		"their rows. Remove the cause, and repeat the command.",
 }

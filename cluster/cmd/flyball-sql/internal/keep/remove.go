@@ -31,7 +31,7 @@ func (k *keeper) remove(ctx context.Context, names []string) error {
 		}
 		for _, j := range jobs {
 			if err == nil && chosen[j] != nil {
-				err = k.removeViews(ctx, jobs, j, chosen[j])
+				err = d.patiently(ctx, func() error { return k.removeViews(ctx, j.Name, chosen[j]) })
 			}
 		}
 		return err
@@ -42,13 +42,20 @@ func (k *keeper) remove(ctx context.Context, names []string) error {
 	return err
 }
 
-func (k *keeper) removeViews(ctx context.Context, jobs []*job, j *job, views []*view) (err error) {
+func (k *keeper) removeViews(ctx context.Context, jobName string, views []*view) error {
+	jobs, err := k.db.jobs(ctx) // a failed attempt has changed the earlier ones
+	if err != nil {
+		return err
+	}
+	j := findJob(jobs, jobName)
 	isWhole := len(views) == len(j.views)
 	if isWhole {
 		err = k.db.atomically(ctx, func() error { return k.db.dropJob(ctx, j) })
 	} else {
-		j.views = slices.DeleteFunc(j.views, func(v *view) bool { return slices.Contains(views, v) })
-		err = k.revise(ctx, jobs, j, views...)
+		for _, gone := range views {
+			j.views = slices.DeleteFunc(j.views, func(v *view) bool { return v.Name == gone.Name })
+		}
+		err = revision{keeper: k, jobs: jobs, job: j, removed: views, isDue: noView}.run(ctx)
 	}
 	if err != nil {
 		return err
@@ -75,8 +82,10 @@ func (k *keeper) removeViews(ctx context.Context, jobs []*job, j *job, views []*
 func (d *database) dropTables(ctx context.Context, views []*view) error {
 	for _, v := range views {
 		err := d.exec(ctx, "DELETE FROM flyball_keep.views WHERE name = $1", v.Name)
-		if err == nil && v.Target.OID != 0 {
-			err = d.exec(ctx, "DROP TABLE "+v.Target.SQL)
+		for _, table := range []relation{v.Target, v.Successor} {
+			if err == nil && table.OID != 0 {
+				err = d.exec(ctx, "DROP TABLE "+table.SQL)
+			}
 		}
 		if err != nil {
 			return err
@@ -89,8 +98,8 @@ func (d *database) dropTables(ctx context.Context, views []*view) error {
 // The IDs of spilled rows begin with a hash of their state and step.
 const deleteRows = `
 SELECT format('DELETE FROM flyball_keep.%I WHERE %I = %L', name, key, $1::text)
-FROM (VALUES ('progress', 'job'), ('clocks', 'job'), ('flyball_blobs', 'prefix'), ('flyball_leases', 'prefix'))
-	t (name, key)
+FROM (VALUES ('progress', 'job'), ('holds', 'job'), ('clocks', 'job'), ('flyball_blobs', 'prefix'),
+	('flyball_leases', 'prefix')) t (name, key)
 WHERE to_regclass('flyball_keep.' || name) IS NOT NULL
 UNION ALL SELECT format($f$
 	WITH gone AS (DELETE FROM %1$s.flyball_ledger WHERE state = ANY (%2$L) RETURNING state || '/' || step AS name)
@@ -133,6 +142,9 @@ func (d *database) dropJob(ctx context.Context, j *job) error {
 	if err := d.checkStopped(ctx, j); err != nil {
 		return err
 	}
+	if err := d.lockTables(ctx, nil, j.views); err != nil {
+		return err
+	}
 	if err := d.dropTables(ctx, j.views); err != nil {
 		return err
 	}
@@ -163,35 +175,4 @@ func (d *database) deleteState(ctx context.Context, j *job) error {
 		return err
 	}
 	return d.execEach(ctx, dropPublications, j.slots())
-}
-
-// dropOutside has the statements that drop the procedures in other schemas, and the ledgers that no other flow uses.
-const dropOutside = `
-SELECT 'DROP PROCEDURE ' || oid::regprocedure FROM pg_proc
-WHERE proname = 'flyball_wait' AND obj_description(oid, 'pg_proc') = $1 AND pg_get_userbyid(proowner) = current_user
-UNION ALL SELECT format('DO %L', format('BEGIN LOCK %1$I.flyball_ledger; IF NOT EXISTS (TABLE %1$I.flyball_ledger) '
-	'THEN DROP TABLE %1$I.flyball_ledger, %1$I.flyball_spill; END IF; END', schema))
-FROM flyball_keep.ledgers JOIN pg_class ON oid = to_regclass(quote_ident(schema) || '.flyball_ledger')
-WHERE pg_get_userbyid(relowner) = current_user`
-
-const dropSchema = `
-DROP ROUTINE flyball_keep.flyball_wait, flyball_keep.mark;
-DROP VIEW flyball_keep.status, flyball_keep.positions;
-DROP TABLE IF EXISTS flyball_keep.jobs, flyball_keep.views, flyball_keep.ledgers, flyball_keep.marks,
-	flyball_keep.progress, flyball_keep.clocks, flyball_keep.flyball_blobs, flyball_keep.flyball_leases,
-	flyball_keep.flyball_ledger, flyball_keep.flyball_spill;
-DROP SCHEMA flyball_keep`
-
-// uninstall drops the schema if it has no job. It runs in a transaction.
-func (d *database) uninstall(ctx context.Context) error {
-	if ok, err := d.isInstalled(ctx); !ok {
-		return err
-	}
-	if jobs, err := d.jobs(ctx); err != nil || len(jobs) > 0 {
-		return err
-	}
-	if err := d.execEach(ctx, dropOutside, signature); err != nil {
-		return err
-	}
-	return d.exec(ctx, dropSchema)
 }

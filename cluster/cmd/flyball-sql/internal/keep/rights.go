@@ -44,7 +44,8 @@ LEFT JOIN pg_class s ON s.oid = source, LATERAL (
 		SELECT DISTINCT entry FROM grants g
 		WHERE rel = s.oid AND NOT is_closed
 			AND (entry = ANY (granted) OR problem = '' AND (
-				(SELECT mark > 0 FROM flyball_keep.positions WHERE job = $1) OR pg_relation_size(t.oid) = 0
+				(SELECT mark > 0 AND NOT is_replaced FROM flyball_keep.tables WHERE name = v.name)
+				OR pg_relation_size(t.oid) = 0
 			))
 			AND (attname IS NULL OR attname IN (SELECT attname FROM pg_attribute WHERE attrelid = t.oid))
 			AND (s.relnamespace = t.relnamespace OR has_schema_privilege(role, s.relnamespace, 'USAGE'))

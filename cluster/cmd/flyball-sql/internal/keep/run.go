@@ -19,12 +19,13 @@ func (k *keeper) run(ctx context.Context, names []string) error {
 	if err := w.begin(ctx, names); err != nil {
 		return err
 	}
+	defer w.leave()
 	for {
 		running := w.job
 		w.hasMigrated, w.hasReconnected = false, false
 		err := w.runScript(ctx)
 		if ctx.Err() == nil && err != nil {
-			w.lookForCause(ctx)
+			w.lookForCause(ctx, err)
 		}
 		if w.job == nil {
 			return errRemoved
@@ -58,6 +59,8 @@ func (w *watcher) goesOn(ctx context.Context, ran *job, err error) bool {
 		w.damage = err
 		_ = pause(ctx, w.holdOff) // begin fails with ctx
 		w.holdOff = min(2*w.holdOff+time.Second, time.Minute)
+	case isRevised && len(w.job.active()) < len(ran.active()):
+		w.host.Warn(indent("going on without a table that has failed:\n" + err.Error()))
 	case isRevised || w.hasMigrated:
 		w.host.Say("that run had the definitions from before a migration; going on with the new ones")
 	case w.hasReconnected || operator.IsUnavailable(err) && !operator.IsPermanent(err):
@@ -79,9 +82,12 @@ func (w *watcher) mustBegin() bool { return w.isSetBack || w.damage != nil || w.
 
 // lookForCause revises the job after a failed run. A migration may be the cause, even one that the stamp does not show.
 // It may also be still under way, and so make a revision fail.
-func (w *watcher) lookForCause(ctx context.Context) {
+func (w *watcher) lookForCause(ctx context.Context, failure error) {
+	f := &w.follower
+	f.refusal = refusalIn(failure)
+	defer func() { f.refusal = nil }()
 	for attempt := 1; ; attempt++ {
-		w.retry, w.recheck = time.Time{}, time.Now()
+		f.retry, f.isThorough = time.Time{}, true
 		err := w.look(ctx)
 		w.report(err)
 		if err == nil || attempt >= 3 && !isTransient(err) && !w.db.IsClosed() || pause(ctx, time.Second) != nil {
@@ -95,6 +101,10 @@ func (w *watcher) runScript(ctx context.Context) error {
 	j := w.job
 	for _, v := range j.active() {
 		w.host.Say("keeping %s in %s", v.Source.SQL, v.Target.SQL)
+		if v.Successor.OID != 0 {
+			w.host.Say("%s has other columns now; %s keeps its rows until a new table is complete", v.Source.SQL,
+				v.Target.SQL)
+		}
 	}
 	if len(w.added) > 0 {
 		w.host.Say("loading; a new table is empty until its result is complete")
@@ -105,7 +115,7 @@ func (w *watcher) runScript(ctx context.Context) error {
 	defer stop()
 	watching.Go(func() {
 		defer stop()
-		for w.awaited, w.isLive = 0, false; ; {
+		for w.pulse = (pulse{}); ; {
 			if err := w.look(ctx); ctx.Err() == nil {
 				w.report(err)
 			}

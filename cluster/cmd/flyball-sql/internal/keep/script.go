@@ -40,9 +40,20 @@ func sink(step, table, options, query string) string {
 		identifier(step), urlVariable, literal(table), options, query)
 }
 
-func (v *view) sink() string {
-	return sink(v.step(), identifier(v.Target.Schema, v.Target.Name), "others = 'delete', create = 'index'",
-		"SELECT * FROM "+identifier(v.input.Schema, v.input.Name))
+// ledgerOption returns the option of the job's sinks for the place of their ledger.
+func (j *job) ledgerOption() string {
+	if j.Ledger == "" {
+		return ""
+	}
+	return ", ledger = " + literal(j.Ledger)
+}
+
+// sink returns the statement that writes the table of a view. Release 0.6.0 would take its progress for that of all
+// tables, but it refuses the option yield, and so writes a script of its own.
+func (j *job) sink(v *view) string {
+	table, input := v.written(), v.input()
+	return sink(v.step(), identifier(table.Schema, table.Name),
+		"others = 'delete', create = 'index', yield = true"+j.ledgerOption(), "SELECT * FROM "+input.SQL())
 }
 
 // progressStep returns the name by which the ledger tells the job's states from others.
@@ -53,7 +64,7 @@ func (j *job) write(declarations string) string {
 	const shared = "others = 'keep', create = 'nothing'"
 	script := declarations
 	for _, v := range j.active() {
-		script += v.sink()
+		script += j.sink(v)
 	}
 	progress := fmt.Sprintf("SELECT %s::text AS job, %d AS version, max(id) AS mark, max(at) AS as_of "+
 		"FROM flyball_keep.marks", literal(j.Name), j.Version)
@@ -62,13 +73,5 @@ func (j *job) write(declarations string) string {
 		script += sink("flyball_clocks", "flyball_keep.clocks", "key = 'job', "+shared, "SELECT "+
 			literal(j.Name)+"::text AS job, max(now()) AS clock FROM flyball_keep.marks WHERE is_probe")
 	}
-	script += sink(j.progressStep(), "flyball_keep.progress", "key = 'job', after_others = true, "+shared, progress)
-
-	for _, v := range j.active() {
-		if v.input != v.Source { // each session has another schema for temporary views
-			name := regexp.MustCompile(v.input.Schema + `("?\."?` + v.step() + ")")
-			script = name.ReplaceAllString(script, "flyball_keep$1")
-		}
-	}
-	return script
+	return script + sink(j.progressStep(), "flyball_keep.progress", "key = 'job', "+shared, progress)
 }

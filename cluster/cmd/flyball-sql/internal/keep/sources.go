@@ -2,9 +2,9 @@ package keep
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/imports"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -18,24 +18,28 @@ SELECT pubname::text FROM pg_publication p WHERE pubname ~ $1 AND NOT EXISTS (
 	EXCEPT SELECT prrelid FROM pg_publication_rel WHERE prpubid = p.oid
 )`
 
-// declareTrial declares a view with a separate feed, which has no rivals. The user need not own the tables if the job
-// has published them already.
-func (d *database) declareTrial(ctx context.Context, j *job, r relation) (*imports.Closure, error) {
+// declareTrial declares the input of a view with a separate feed, which has no rivals, and sets its digest. The user
+// need not own the tables if the job has published them already.
+func (d *database) declareTrial(ctx context.Context, j *job, v *view) (*imports.Closure, error) {
 	trial := &job{Publication: j.Publication}
-	c, err := imports.Declare(ctx, d.Conn, trial.sourceOptions, r.OID)
+	c, err := imports.Declare(ctx, d.Conn, trial.sourceOptions, "", v.input())
 	if err != nil {
 		return nil, err
 	}
+	digest := fmt.Sprintf("%.16x", sha256.Sum256([]byte(c.Text)))
+	v.isRedefined, v.Digest = v.isRedefined || digest != v.Digest, digest
 	own, err := d.texts(ctx, findPublication, j.slots(), relationsOf(c))
 	if err != nil || len(own) == 0 {
 		return c, err
 	}
 	trial.Publication = own[0]
-	return imports.Declare(ctx, d.Conn, trial.sourceOptions, r.OID)
+	return imports.Declare(ctx, d.Conn, trial.sourceOptions, "", v.input())
 }
 
 // checkSources makes the checks of a first start on the server and on the tables that a script reads.
-func (d *database) checkSources(ctx context.Context, c *imports.Closure, g *plan.Graph) (warnings []string, err error) {
+func (d *database) checkSources(
+	ctx context.Context, j *job, c *imports.Closure, g *plan.Graph,
+) (warnings []string, err error) {
 	for _, w := range g.Warnings {
 		warnings = append(warnings, w.Text)
 	}
@@ -46,22 +50,33 @@ func (d *database) checkSources(ctx context.Context, c *imports.Closure, g *plan
 		}
 	}
 	if err != nil {
-		err = d.explainRefusal(ctx, c, err)
+		err = d.explainRefusal(ctx, j, c, err)
 	}
 	return warnings, err
 }
 
-// isOfCollation reports whether a warning says that the database has other rules for some text than the script.
-func isOfCollation(warning string) bool { return strings.Contains(warning, ", whose collation ") }
-
 // A setupError says that the server or the user allows no replication.
 type setupError struct{ error }
 
-// allowsReplication tells whether the server and the user allow logical replication.
-const allowsReplication = `
+// An accessError says that the user lacks privileges for a view, whatever else it says.
+type accessError struct{ error }
+
+func (e accessError) Unwrap() error { return e.error }
+
+// describeAccess tells whether the server and the user allow logical replication, and whether the user may read and
+// publish the tables among the relations $1. Publication $2 may have them already.
+const describeAccess = `
 SELECT current_setting('wal_level') = 'logical' AND current_setting('max_wal_senders') <> '0'
-	AND (rolsuper OR rolreplication OR pg_has_role(to_regrole('rds_replication'), 'MEMBER') IS TRUE)
+		AND (rolsuper OR rolreplication OR pg_has_role(to_regrole('rds_replication'), 'MEMBER') IS TRUE),
+	NOT EXISTS (SELECT FROM pg_class c WHERE oid = ANY ($1) AND relkind IN ('r', 'p') AND NOT (
+		has_table_privilege(oid, 'SELECT') AND has_schema_privilege(relnamespace, 'USAGE') AND NOT row_security_active(oid)
+		AND (pg_has_role(relowner, 'USAGE') AND has_database_privilege(current_database(), 'CREATE') AND $2 = ''
+			OR ` + isPublished + `)))
 FROM pg_roles WHERE rolname = current_user`
+
+// isPublished is true for a table c that publication $2 has.
+const isPublished = `EXISTS (SELECT FROM pg_publication p WHERE pubname = $2 AND (puballtables
+	OR EXISTS (SELECT FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = c.oid)))`
 
 // lacksIdentity is true for a table c whose updates fail while it is published.
 const lacksIdentity = `relkind IN ('r', 'p') AND relreplident <> 'f' AND NOT EXISTS (
@@ -69,24 +84,38 @@ const lacksIdentity = `relkind IN ('r', 'p') AND relreplident <> 'f' AND NOT EXI
 		AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END
 )`
 
-// explainRefusal makes a source's refusal a [setupError] if it is one. The source has then not looked at the tables.
-func (d *database) explainRefusal(ctx context.Context, c *imports.Closure, refusal error) error {
-	var isAllowed bool
-	if err := d.QueryRow(ctx, allowsReplication).Scan(&isAllowed); err != nil || isAllowed {
+// listFlaws has the reasons why no user can follow the tables among the relations $1.
+const listFlaws = `
+SELECT format(flaw, c.oid::regclass) FROM pg_class c, LATERAL (VALUES
+	(` + lacksIdentity + `, 'table %s needs a primary key; or run: ALTER TABLE %1$s REPLICA IDENTITY FULL'),
+	(relkind = 'r' AND relpersistence <> 'p', 'table %s is not in the WAL; run: ALTER TABLE %1$s SET LOGGED'),
+	(relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid), 'table %s has children by inheritance')
+) f (applies, flaw) WHERE c.oid = ANY ($1) AND applies`
+
+// explainRefusal makes a source's refusal a [setupError] or an [accessError] if it is one. The source may then not have
+// looked at the tables.
+func (d *database) explainRefusal(ctx context.Context, j *job, c *imports.Closure, refusal error) error {
+	var mayReplicate, mayFollow bool
+	err := d.QueryRow(ctx, describeAccess, relationsOf(c), j.Publication).Scan(&mayReplicate, &mayFollow)
+	switch {
+	case err != nil || mayReplicate && mayFollow:
 		return errors.Join(refusal, err)
+	case mayReplicate:
+		refusal = accessError{refusal}
+	default:
+		refusal = setupError{refusal}
 	}
-	const query = "SELECT oid::regclass::text FROM pg_class c WHERE oid = ANY ($1) AND " + lacksIdentity
-	keyless, err := d.texts(ctx, query, relationsOf(c))
-	for _, table := range keyless {
-		err = errors.Join(err, fmt.Errorf("table %s needs a primary key or another replica identity", table))
+	flaws, err := d.texts(ctx, listFlaws, relationsOf(c))
+	for _, text := range flaws {
+		err = errors.Join(err, errors.New(text))
 	}
-	return errors.Join(setupError{refusal}, err)
+	return errors.Join(refusal, err)
 }
 
-// withoutSetup returns the others among some joined errors.
+// withoutSetup returns those of some joined errors that no administrator's script mends.
 func withoutSetup(err error) (rest error) {
 	switch err := err.(type) {
-	case setupError:
+	case setupError, accessError:
 		return nil
 	case interface{ Unwrap() []error }:
 		for _, e := range err.Unwrap() {

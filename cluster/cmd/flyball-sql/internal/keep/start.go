@@ -38,6 +38,7 @@ func (w *watcher) begin(ctx context.Context, names []string) error {
 			if !mayBeFailover(err) || time.Now().After(giveUp) {
 				return err
 			}
+		case isMigrating(err):
 		case w.job == nil && (operator.IsPermanent(err) || time.Now().After(giveUp) && !errors.Is(err, errInUse)):
 			return err
 		case w.db.IsClosed(), operator.IsUnavailable(err):
@@ -62,16 +63,21 @@ func mayBeFailover(err error) bool {
 
 // start stores the job with some further views.
 func (w *watcher) start(ctx context.Context, names []string) error {
+	if state, _ := w.db.inspect(ctx); state == lacksDetails { // jobs has the error
+		if err := w.db.install(ctx); err != nil {
+			return err
+		}
+	}
 	jobs, err := w.db.jobs(ctx)
 	if err != nil {
 		return err
 	}
 	j := findJob(jobs, cmp.Or(w.jobName, defaultJob))
 	if j == nil {
-		j = &job{
-			Name: cmp.Or(w.jobName, defaultJob), ID: 1 + rand.N[int32](math.MaxInt32),
-			Directory: w.directory, Publication: w.Publication,
-		}
+		j = w.newJob()
+	}
+	if w.job == nil && len(names) == 0 {
+		w.acceptOrder(j.views...)
 	}
 	if w.isSetBack {
 		if names, err = w.takeUp(ctx, j); err != nil {
@@ -84,13 +90,19 @@ func (w *watcher) start(ctx context.Context, names []string) error {
 		return w.start(ctx, nil)
 	}
 	for _, name := range names {
-		switch owner, v, err := w.db.lookUp(ctx, append(jobs, j), name); {
+		owner, v, err := w.db.lookUp(ctx, append(jobs, j), name)
+		switch {
 		case err != nil:
 			return err
 		case owner == nil:
 			j.views, w.added = append(j.views, v), append(w.added, v.Name)
 		case owner != j:
 			return fmt.Errorf("another job keeps %s; to run that one, pass -job %s", v.Name, owner.Name)
+		}
+		if w.job == nil {
+			w.acceptOrder(v)
+		} else if lost := w.job.view(v.Name); lost != nil {
+			v.Accepts = lost.Accepts
 		}
 	}
 	if len(j.views) == 0 {
@@ -104,12 +116,12 @@ func (w *watcher) start(ctx context.Context, names []string) error {
 	if err := w.checkSlot(ctx, j); err != nil {
 		return err
 	}
-	if j.Version > 0 {
+	if !j.isNew {
 		if err := w.replaceLostState(ctx, j); err != nil {
 			return err
 		}
 	}
-	if err := w.revise(ctx, jobs, j); err != nil {
+	if err := (revision{keeper: w.keeper, jobs: jobs, job: j, isDue: everyView}).run(ctx); err != nil {
 		return err
 	}
 	now, err := w.db.locate(ctx, w.history.latest)
@@ -117,18 +129,28 @@ func (w *watcher) start(ctx context.Context, names []string) error {
 		return err
 	}
 	w.history.note(now, true)
-	w.adopt(j)
-	for _, v := range j.views {
-		if i := slices.IndexFunc(v.warnings, isOfCollation); i >= 0 {
-			w.host.Warn(v.Target.SQL + " may differ from its view: " + v.warnings[i])
+	if w.job == nil {
+		warnings, err := w.db.serverWarnings(ctx)
+		if err != nil {
+			return err
 		}
+		w.host.Warn(warnings...)
 	}
+	w.adopt(j)
 	return w.announce(ctx)
+}
+
+// newJob returns the job that the flags describe, without views.
+func (k *keeper) newJob() *job {
+	return &job{
+		Name: cmp.Or(k.jobName, defaultJob), ID: 1 + rand.N[int32](math.MaxInt32), Directory: k.directory,
+		Publication: k.Publication, jobDetails: jobDetails{Ledger: ownSchema, isNew: true},
+	}
 }
 
 // takeUp prepares a job to stand in for the one that the database has lost, and returns the views of that one.
 func (w *watcher) takeUp(ctx context.Context, j *job) (names []string, err error) {
-	if j.Version == 0 {
+	if j.isNew {
 		j.Publication = w.job.Publication
 	}
 	if j.ID != w.job.ID { // its run may have gone on for a moment

@@ -2,7 +2,6 @@ package keep
 
 import (
 	"context"
-	_ "embed" // schema.sql
 	"errors"
 	"fmt"
 	"slices"
@@ -15,10 +14,25 @@ type job struct {
 	Name                           string
 	ID                             int32
 	Directory, Publication, Script string
-	Version                        int64 // 0 until the job is stored
-	Stamp                          string
+	Version                        int64
 
-	views []*view
+	jobDetails `db:"-"`
+	views      []*view
+}
+
+// jobDetails are a row of flyball_keep.job_details.
+type jobDetails struct {
+	Revision   int64
+	Ledger     string
+	hasDetails bool // for its version
+	isNew      bool // it is not stored
+}
+
+func (j *job) view(name string) *view {
+	if i := slices.IndexFunc(j.views, func(v *view) bool { return v.Name == name }); i >= 0 {
+		return j.views[i]
+	}
+	return nil
 }
 
 // active returns the views whose tables the script writes.
@@ -37,13 +51,32 @@ type view struct {
 	IsClosed       bool
 	IsSuspended    bool
 
+	viewDetails `db:"-"`
+
 	// The other fields are set for a revision.
-	input     relation // that the script reads: Source, or a temporary view of Query
-	additions []string // definitions of the columns that Target lacks
-	warnings  []string
+	plan        tablePlan
+	isRedefined bool     // it has got another Digest
+	asksOrder   bool     // see the flag -byte-order
+	remarks     []string // on its cost, for -check
+}
+
+// viewDetails are a row of flyball_keep.view_details.
+type viewDetails struct {
+	Stamp, Digest          string
+	Since                  int64
+	FollowsQuery           bool
+	Accepts                acceptance
+	IsSecured, IsRefused   bool
+	TableSchema, TableName string
+	Columns                []string
+	Successor              relation
+	Warning                string
 }
 
 func (v *view) isNew() bool { return v.Query == "" }
+
+// beginsAnew reports whether no earlier script vouches for the table that the next one writes.
+func (v *view) beginsAnew() bool { return v.isRedefined || v.written().OID == 0 }
 
 // A relation is a table or a view. Its OID is 0 if it does not exist.
 type relation struct {
@@ -68,80 +101,18 @@ func (d *database) find(ctx context.Context, name string) (r relation, err error
 	return r, err
 }
 
-//go:embed schema.sql
-var schema string
-
-// signature is the comment of the schema, and of the procedures outside it.
-const signature = "flyball-sql keep, format 1"
-
-// isInstalled reports whether the database has the schema. That must belong to the user.
-func (d *database) isInstalled(ctx context.Context) (bool, error) {
-	const query = `SELECT coalesce(obj_description(oid, 'pg_namespace'), ''), nspowner::regrole::text,
-		pg_get_userbyid(nspowner) = current_user FROM pg_namespace WHERE nspname = 'flyball_keep'`
-	var comment, owner string
-	var isOwn bool
-	switch err := d.QueryRow(ctx, query).Scan(&comment, &owner, &isOwn); {
-	case errors.Is(err, pgx.ErrNoRows):
-		return false, nil
-	case err != nil:
-		return false, err
-	case comment != signature:
-		return false, fmt.Errorf("the schema flyball_keep lacks the comment %q; use the release that has made it, "+
-			"or rename the schema if it is yours", signature)
-	case !isOwn:
-		return false, fmt.Errorf("user %s keeps the views of this database; connect as that user", owner)
-	}
-	return true, nil
-}
-
-const openSchema = `
-GRANT USAGE ON SCHEMA flyball_keep TO PUBLIC;
-GRANT SELECT ON flyball_keep.status, flyball_keep.positions TO PUBLIC;
-GRANT EXECUTE ON ALL ROUTINES IN SCHEMA flyball_keep TO PUBLIC`
-
-// closeSchema has the statements that revoke default privileges.
-const closeSchema = `
-SELECT DISTINCT format('REVOKE ALL ON %s FROM %s', object, ` + granteeSQL + `)
-FROM (
-	SELECT oid::regclass::text, relacl, relowner FROM pg_class WHERE relnamespace = to_regnamespace('flyball_keep')
-	UNION ALL SELECT 'SCHEMA flyball_keep', nspacl, nspowner FROM pg_namespace WHERE nspname = 'flyball_keep'
-) o (object, acl, owner), aclexplode(acl) WHERE grantee <> owner`
-
-// install creates the schema unless it exists.
-func (d *database) install(ctx context.Context) error {
-	if ok, err := d.isInstalled(ctx); ok || err != nil {
-		return err
-	}
-	return d.atomically(ctx, func() error {
-		if err := d.exec(ctx, schema+"COMMENT ON SCHEMA flyball_keep IS "+literal(signature)); err != nil {
-			return fmt.Errorf("create the schema flyball_keep: %w", err)
-		}
-		if err := d.execEach(ctx, closeSchema); err != nil {
-			return err
-		}
-		return d.exec(ctx, openSchema)
-	})
-}
-
-// addProcedures has the statements that let callers find flyball_wait in public, and wherever they find a table.
-const addProcedures = `
-SELECT format($f$
-	CREATE PROCEDURE %1$I.flyball_wait(timeout interval DEFAULT '10 s', job text DEFAULT NULL,
-		live_table regclass DEFAULT NULL)
-	LANGUAGE plpgsql AS 'BEGIN CALL flyball_keep.flyball_wait(timeout, job, live_table); END';
-	COMMENT ON PROCEDURE %1$I.flyball_wait IS %2$L;
-	GRANT EXECUTE ON PROCEDURE %1$I.flyball_wait TO PUBLIC$f$, nspname, $1::text)
-FROM pg_namespace n
-WHERE (nspname = 'public' OR oid IN (SELECT relnamespace FROM flyball_keep.views JOIN pg_class c ON c.oid = target))
-	AND has_schema_privilege(oid, 'CREATE') AND has_schema_privilege(oid, 'USAGE')
-	AND NOT EXISTS (SELECT FROM pg_proc WHERE pronamespace = n.oid AND proname = 'flyball_wait')`
-
-// listViews takes a view that was dropped and created again for the same.
+// listViews has the views of job $1. A migration may drop a view and create it again, or put another one in its place.
+// So of the views with its OID, its latest name and its first name, it takes one that does not read the table and is
+// named like that, or else the one with the latest name.
 const listViews = `
 SELECT name,
 	coalesce((` + relationJSON + `
 		WHERE c.oid IN (source, to_regclass(source_name), to_regclass(name)) AND relkind IN ('v', 'm')
-		ORDER BY c.oid = source DESC, c.oid = to_regclass(source_name) DESC LIMIT 1
+		ORDER BY EXISTS (SELECT FROM pg_rewrite w JOIN pg_depend ON classid = 'pg_rewrite'::regclass AND objid = w.oid
+				WHERE ev_class = c.oid AND refobjid = target),
+			(SELECT length(c.relname) FROM pg_class WHERE oid = target AND starts_with(relname, c.relname || '_'))
+				DESC NULLS LAST,
+			c.oid = to_regclass(source_name) DESC NULLS LAST, c.oid = source DESC LIMIT 1
 	), json_build_object('SQL', source_name)),
 	coalesce((` + relationJSON + `WHERE c.oid = target), '{}'),
 	query, relations::oid[], functions, problem, is_closed, is_suspended
@@ -149,52 +120,93 @@ FROM flyball_keep.views WHERE job = $1 ORDER BY name COLLATE "C"`
 
 // jobs returns all jobs with their views.
 func (d *database) jobs(ctx context.Context) ([]*job, error) {
-	if ok, err := d.isInstalled(ctx); !ok {
+	state, err := d.inspect(ctx)
+	if state == notInstalled {
 		return nil, err
 	}
-	const query = "SELECT name, id, directory, publication, script, version, stamp FROM flyball_keep.jobs ORDER BY 1"
+	const query = "SELECT name, id, directory, publication, script, version FROM flyball_keep.jobs ORDER BY 1"
 	rows, _ := d.Query(ctx, query) // rows has the error
 	jobs, err := pgx.CollectRows(rows, pgx.RowToAddrOfStructByPos[job])
 	for _, j := range jobs {
 		rows, _ = d.Query(ctx, listViews, j.Name)
-		if j.views, err = pgx.CollectRows(rows, pgx.RowToAddrOfStructByPos[view]); err != nil {
+		j.views, err = pgx.CollectRows(rows, pgx.RowToAddrOfStructByPos[view])
+		for _, v := range j.views {
+			v.Accepts = acceptsAll
+		}
+		if err == nil && state == installed {
+			err = d.loadDetails(ctx, j)
+		}
+		if err != nil {
 			break
 		}
 	}
 	return jobs, err
 }
 
-// stampSQL changes with the entries of the catalog that the script of job $1 is written from.
-const stampSQL = `
-SELECT md5(concat(string_agg(concat_ws(';', to_regclass(source_name)::oid, to_regclass(name)::oid,
-	ARRAY(SELECT (oid, relnamespace::regnamespace, relname, relrowsecurity, relreplident) FROM pg_class
-		WHERE oid = ANY (reached) ORDER BY oid),
-	ARRAY(SELECT (attname, atttypid, atttypmod, attcollation) FROM pg_attribute
-		WHERE attrelid = ANY (reached) AND attnum > 0 ORDER BY attrelid, attnum),
-	ARRAY(SELECT indexrelid FROM pg_index
-		WHERE indrelid = ANY (reached) AND (indisprimary OR indisreplident) ORDER BY indexrelid),
-	ARRAY(SELECT xmin FROM pg_rewrite WHERE ev_class = ANY (reached) ORDER BY oid),
-	ARRAY(SELECT xmin FROM pg_proc WHERE oid = ANY (functions) ORDER BY oid)
-), ';' ORDER BY name), (SELECT sum(xmin::text::bigint) FROM pg_enum)))
-FROM flyball_keep.views, LATERAL (SELECT (relations || source || target)::oid[]) r (reached) WHERE job = $1`
+const listDetails = `
+SELECT d.name, stamp, digest, since, follows_query, accepts, is_secured, is_refused, table_schema, table_name, columns,
+	coalesce((` + relationJSON + `WHERE c.oid = successor), '{}'), warning
+FROM flyball_keep.view_details d JOIN flyball_keep.views USING (name) WHERE job = $1`
 
-const saveJob = `
-INSERT INTO flyball_keep.jobs VALUES ($1, $2, $3, $4, $5, $6, $7)
-ON CONFLICT (name) DO UPDATE SET script = $5, version = $6, stamp = $7`
+// loadDetails adds the details to a job and its views. If these are void, each view counts as changed.
+func (d *database) loadDetails(ctx context.Context, j *job) error {
+	const query = "SELECT version = $2, revision, ledger FROM flyball_keep.job_details WHERE job = $1"
+	err := d.QueryRow(ctx, query, j.Name, j.Version).Scan(&j.hasDetails, &j.Revision, &j.Ledger)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	var name string
+	var x viewDetails
+	rows, _ := d.Query(ctx, listDetails, j.Name) // rows has the error
+	_, err = pgx.ForEachRow(rows, []any{
+		&name, &x.Stamp, &x.Digest, &x.Since, &x.FollowsQuery, &x.Accepts, &x.IsSecured, &x.IsRefused, &x.TableSchema,
+		&x.TableName, &x.Columns, &x.Successor, &x.Warning,
+	}, func() error {
+		if !j.hasDetails {
+			x.Stamp, x.Digest, x.Columns = "", "", nil
+		}
+		if v := j.view(name); v != nil {
+			v.viewDetails = x
+		}
+		x = viewDetails{}
+		return nil
+	})
+	return err
+}
 
-const saveView = `
+const (
+	saveJob = `
+INSERT INTO flyball_keep.jobs VALUES ($1, $2, $3, $4, $5, $6, '')
+ON CONFLICT (name) DO UPDATE SET script = $5, version = $6 WHERE jobs.version <> $6`
+	saveJobDetails = `
+INSERT INTO flyball_keep.job_details VALUES ($1, $2, $3, $4) ON CONFLICT (job) DO UPDATE SET version = $2, revision = $3`
+	saveView = `
 INSERT INTO flyball_keep.views AS v VALUES ($1, $2, nullif($3::oid, 0), $4, $5::oid, $6, $7::oid[],
 	coalesce($8::oid[], '{}'), $9, $10, $11)
 ON CONFLICT (name) DO UPDATE SET source = excluded.source, source_name = $4, target = $5, query = $6, relations = $7,
 	functions = excluded.functions, problem = $9, is_closed = $10, is_suspended = $11,
 	granted = CASE WHEN v.target = $5 THEN v.granted ELSE '{}' END`
+	saveViewDetails = `
+INSERT INTO flyball_keep.view_details VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, nullif($13::oid, 0), $14)
+ON CONFLICT (name) DO UPDATE SET stamp = $3, digest = $4, since = $5, follows_query = $6, accepts = $7, is_secured = $8,
+	is_refused = $9, table_schema = $10, table_name = $11, columns = $12, successor = excluded.successor, warning = $14`
+)
 
 func (d *database) save(ctx context.Context, j *job) error {
 	var b pgx.Batch
-	b.Queue(saveJob, j.Name, j.ID, j.Directory, j.Publication, j.Script, j.Version, j.Stamp)
+	j.Revision, j.hasDetails, j.isNew = j.Revision+1, true, false
+	b.Queue(saveJob, j.Name, j.ID, j.Directory, j.Publication, j.Script, j.Version)
+	b.Queue(saveJobDetails, j.Name, j.Version, j.Revision, j.Ledger)
 	for _, v := range j.views {
+		if v.Target.OID != 0 {
+			v.TableSchema, v.TableName = v.Target.Schema, v.Target.Name
+		}
 		b.Queue(saveView, v.Name, j.Name, v.Source.OID, v.Source.SQL, v.Target.OID, v.Query, v.Relations, v.Functions,
 			v.Problem, v.IsClosed, v.IsSuspended)
+		b.Queue(saveViewDetails, v.Name, v.step(), v.Stamp, v.Digest, v.Since, v.FollowsQuery, v.Accepts, v.IsSecured,
+			v.IsRefused, v.TableSchema, v.TableName, v.Columns, v.Successor.OID, v.Warning)
 	}
 	return d.SendBatch(ctx, &b).Close()
 }

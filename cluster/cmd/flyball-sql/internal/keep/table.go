@@ -7,6 +7,8 @@ import (
 	"hash/crc32"
 	"slices"
 	"strings"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // maxName is the length of PostgreSQL's longest name, in bytes.
@@ -21,11 +23,94 @@ func withSuffix(name, suffix string) string {
 	return strings.ToValidUTF8(name[:maxName-len(suffix)], "") + suffix
 }
 
-// listObstacles has the reasons why the user cannot create the table $2.$3 for the view $1.
+// A tablePlan has the changes that a revision makes to the tables of a view, besides creating a missing one.
+type tablePlan struct {
+	additions []column // that the target lacks
+	obsolete  relation // a successor that is no longer needed
+	replaces  bool     // the successor is complete, and takes the place of the target
+}
+
+// A column is a column of a view or a table.
+type column struct{ Name, Definition string }
+
+const listColumns = `
+SELECT attname::text, format('%I %s%s', attname, format_type(atttypid, atttypmod),
+	' COLLATE ' || nullif(attcollation, 0)::regcollation)
+FROM pg_attribute WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum`
+
+func (d *database) columnsOf(ctx context.Context, r relation) (all []column, err error) {
+	err = d.atomically(ctx, func() error {
+		rows, _ := d.Query(ctx, listColumns, fmt.Sprint(r.OID)) // rows has the error
+		all, err = pgx.CollectRows(rows, pgx.RowToStructByPos[column])
+		return err
+	})
+	return all, err
+}
+
+// columnsOfQuery finds the columns by a view that it does not commit.
+func (d *database) columnsOfQuery(ctx context.Context, query string) ([]column, error) {
+	defer func() { _ = d.exec(ctx, "ROLLBACK") }() // it fails only with the connection
+	err := d.exec(ctx, "BEGIN; "+limitLocks+"; CREATE VIEW pg_temp.flyball_query AS "+query+"; SET LOCAL search_path = ''")
+	if err != nil {
+		return nil, err
+	}
+	rows, _ := d.Query(ctx, listColumns, "pg_temp.flyball_query") // rows has the error
+	return pgx.CollectRows(rows, pgx.RowToStructByPos[column])
+}
+
+func definitionsOf(columns []column) (all []string) {
+	for _, c := range columns {
+		all = append(all, c.Definition)
+	}
+	return all
+}
+
+func namesOf(columns []column) (all []string) {
+	for _, c := range columns {
+		all = append(all, c.Name)
+	}
+	return all
+}
+
+// planTable decides how a view gets a table with its columns. Was is the view as it is stored.
+func (k *keeper) planTable(ctx context.Context, v, was *view) error {
+	d := &k.db
+	want, err := d.columnsOf(ctx, v.Source)
+	if err != nil {
+		return err
+	}
+	if v.Target.OID == 0 {
+		v.Columns = namesOf(want)
+		v.abandonSuccessor()
+		return k.nameTable(ctx, v)
+	}
+	have, err := d.columnsOf(ctx, v.Target)
+	if err != nil {
+		return err
+	}
+	if v.Columns == nil && v.Query != was.Query { // release 0.6.0 has not stored them
+		v.Columns = namesOf(have)
+	}
+
+	var added []string // by the user
+	have = slices.DeleteFunc(have, func(c column) bool {
+		isAdded := !slices.Contains(v.Columns, c.Name) && !slices.Contains(namesOf(want), c.Name)
+		if isAdded {
+			added = append(added, c.Name)
+		}
+		return isAdded
+	})
+	if len(have) > len(want) || !slices.Equal(have, want[:len(have)]) {
+		return d.planSuccessor(ctx, v, want, added)
+	}
+	v.Columns, v.plan.additions = namesOf(want), want[len(have):]
+	v.abandonSuccessor()
+	return nil
+}
+
+// listObstacles has the privileges that the user lacks to create the table $2.$3 for the view $1.
 const listObstacles = `
 SELECT reason FROM format('%I.%I', $2::text, $3::text) t, quote_ident(current_user) me, LATERAL (VALUES
-	(EXISTS (SELECT FROM pg_class WHERE relname = $3 AND relnamespace = quote_ident($2)::regnamespace),
-		format('%s exists, and keep has not made it; rename it, or choose another name with -suffix', t)),
 	(NOT has_table_privilege($1::oid, 'SELECT'),
 		format('user %s may not read the view; run: GRANT SELECT ON %s TO %1$s', me, $1::regclass)),
 	(NOT (has_schema_privilege($2, 'CREATE') AND has_schema_privilege($2, 'USAGE')),
@@ -36,79 +121,125 @@ SELECT reason FROM format('%I.%I', $2::text, $3::text) t, quote_ident(current_us
 			me, current_database()))
 ) r (applies, reason) WHERE applies`
 
-const listColumns = `
-SELECT format('%I %s%s', attname, format_type(atttypid, atttypmod),
-	' COLLATE ' || nullif(attcollation, 0)::regcollation)
-FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum`
-
-// planTable names the table of a view if it has none, or finds the columns that it lacks.
-func (k *keeper) planTable(ctx context.Context, v *view) error {
-	d := &k.db
-	if v.Target.OID == 0 {
-		v.Target = relation{Schema: v.Source.Schema, Name: withSuffix(v.Source.Name, k.Suffix)}
-		obstacles, err := d.texts(ctx, listObstacles, v.Source.OID, v.Target.Schema, v.Target.Name)
+// nameTable names the table of a view that has none. One that was dropped gets its name again if that is free, because
+// the application reads it by that.
+func (k *keeper) nameTable(ctx context.Context, v *view) error {
+	const isFree = `SELECT EXISTS (SELECT FROM pg_namespace n WHERE nspname = $1
+		AND NOT EXISTS (SELECT FROM pg_class WHERE relname = $2 AND relnamespace = n.oid))`
+	for _, r := range []relation{
+		{Schema: v.TableSchema, Name: v.TableName}, {Schema: v.Source.Schema, Name: withSuffix(v.Source.Name, k.Suffix)},
+	} {
+		var ok bool
+		if err := k.db.QueryRow(ctx, isFree, r.Schema, r.Name).Scan(&ok); err != nil {
+			return err
+		}
+		if v.Target = r; !ok {
+			continue
+		}
+		obstacles, err := k.db.texts(ctx, listObstacles, v.Source.OID, r.Schema, r.Name)
 		if len(obstacles) > 0 {
-			return errors.New(strings.Join(obstacles, "\n"))
+			return accessError{errors.New(strings.Join(obstacles, "\n"))}
 		}
 		return err
 	}
-	want, have, err := d.columns(ctx, v)
-	if err != nil {
-		return err
-	}
-	if len(have) > len(want) || !slices.Equal(have, want[:len(have)]) {
-		return fmt.Errorf("the view has other columns now; for a new table, run: DROP TABLE %s", v.Target.SQL)
-	}
-	v.additions = want[len(have):]
-	return nil
+	return fmt.Errorf("%s.%s exists, and keep has not made it; rename it, or choose another name with -suffix",
+		v.Target.Schema, v.Target.Name)
 }
 
-// columns returns the column definitions of a table's input, and of the table.
-func (d *database) columns(ctx context.Context, v *view) (want, have []string, err error) {
-	err = d.atomically(ctx, func() (err error) {
-		if want, err = d.texts(ctx, listColumns, v.input.OID); err == nil {
-			have, err = d.texts(ctx, listColumns, v.Target.OID)
+// lockTables locks the tables that a revision alters or drops. It has the time to outwait brief readers, because it
+// holds no other lock so far.
+func (d *database) lockTables(ctx context.Context, views, removed []*view) error {
+	var tables []relation
+	for _, v := range views {
+		if v.plan.replaces {
+			tables = append(tables, v.Successor)
 		}
-		return err
-	})
-	return want, have, err
+		if tables = append(tables, v.plan.obsolete); v.plan.replaces || len(v.plan.additions) > 0 {
+			tables = append(tables, v.Target)
+		}
+	}
+	for _, v := range removed {
+		tables = append(tables, v.Successor, v.Target)
+	}
+	var names []string
+	for _, t := range tables {
+		if t.OID != 0 {
+			names = append(names, t.SQL)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	err := d.exec(ctx, "SET LOCAL lock_timeout = 0; SET LOCAL statement_timeout = '500ms'; LOCK "+
+		strings.Join(names, ", ")+"; SET LOCAL statement_timeout = 0; "+limitLocks)
+	if e := serverError(err); e.Code == queryCanceled && ctx.Err() == nil {
+		e.Code, e.Message = lockTimeout, "another session uses "+strings.Join(names, " or ")
+	}
+	return err
 }
 
-// equipTable has the statements that give the new table $2 the indexes of the view $1, and revoke default privileges.
-// No index is unique, because two rows may swap their values within a commit.
-const equipTable = `
+// copyIndexes has the statements that give the new table $2 the indexes of the view $1. None is unique, because two rows
+// may swap their values within a commit.
+const copyIndexes = `
 SELECT format('CREATE INDEX ON %s %s', $2::oid::regclass, substr(def, strpos(def, head) + length(head)))
 FROM pg_index JOIN pg_class c ON c.oid = indexrelid, pg_get_indexdef(indexrelid) def,
 	format(' INDEX %I ON %s ', relname, indrelid::regclass) head
-WHERE indrelid = $1 AND indisvalid
-UNION SELECT format('REVOKE ALL ON %s FROM %s', oid::regclass, ` + granteeSQL + `)
-FROM pg_class, aclexplode(relacl) WHERE oid = $2 AND grantee <> relowner`
+WHERE indrelid = $1 AND indisvalid GROUP BY 1`
+
+// revokeDefaults has the statements that revoke the default privileges on table $1.
+const revokeDefaults = `
+SELECT DISTINCT format('REVOKE ALL ON %s FROM %s', oid::regclass, ` + granteeSQL + `)
+FROM pg_class, aclexplode(relacl) WHERE oid = $1 AND grantee <> relowner`
 
 const noteLedger = `
 INSERT INTO flyball_keep.ledgers SELECT $1::text WHERE to_regclass(quote_ident($1) || '.flyball_ledger') IS NULL
 ON CONFLICT DO NOTHING`
 
 // makeTable carries out the plan of planTable.
-func (d *database) makeTable(ctx context.Context, v *view) (err error) {
-	table := identifier(v.Target.Schema, v.Target.Name)
-	if err := d.exec(ctx, noteLedger, v.Target.Schema); err != nil {
-		return err
+func (k *keeper) makeTable(ctx context.Context, j *job, v *view) (err error) {
+	d, plan := &k.db, v.plan
+	v.plan = tablePlan{}
+	if plan.obsolete.OID != 0 {
+		if err := d.exec(ctx, "DROP TABLE "+plan.obsolete.SQL); err != nil {
+			return err
+		}
 	}
-	if len(v.additions) > 0 {
-		return d.exec(ctx, "ALTER TABLE "+table+" ADD "+strings.Join(v.additions, ", ADD "))
-	}
-	if v.Target.OID != 0 {
+	if v.IsSuspended {
 		return nil
 	}
+	if j.Ledger == "" {
+		if err := d.exec(ctx, noteLedger, v.Target.Schema); err != nil {
+			return err
+		}
+	}
+	switch {
+	case plan.replaces:
+		return k.replaceTable(ctx, v)
+	case v.Successor.Name != "" && v.Successor.OID == 0:
+		return d.createSuccessor(ctx, v)
+	case len(plan.additions) > 0:
+		return d.exec(ctx, "ALTER TABLE "+v.Target.SQL+" ADD "+strings.Join(definitionsOf(plan.additions), ", ADD "))
+	case v.Target.OID != 0:
+		return nil
+	}
+	if v.Target, err = d.createTable(ctx, v.Target, v.Source); err != nil {
+		return err
+	}
+	return d.execEach(ctx, copyIndexes, v.Source.OID, v.Target.OID)
+}
+
+// createTable creates a table with the columns of a view, and without privileges.
+func (d *database) createTable(ctx context.Context, table, view relation) (_ relation, err error) {
 	// Without a replica identity, a publication of all tables would make updates fail.
 	const create = "CREATE TABLE %s (LIKE %s INCLUDING COMMENTS); ALTER TABLE %[1]s REPLICA IDENTITY FULL"
-	if err := d.exec(ctx, fmt.Sprintf(create, table, v.Source.SQL)); err != nil {
-		return err
+	name := identifier(table.Schema, table.Name)
+	if err := d.exec(ctx, fmt.Sprintf(create, name, view.SQL)); err != nil {
+		return table, err
 	}
-	if v.Target, err = d.find(ctx, table); err != nil {
-		return err
+	if table, err = d.find(ctx, name); err != nil {
+		return table, err
 	}
-	return d.execEach(ctx, equipTable, v.Source.OID, v.Target.OID)
+	return table, d.execEach(ctx, revokeDefaults, table.OID)
 }
 
 // swapAdvice returns the statements that give the table the name of its view, with their caveats.

@@ -135,16 +135,27 @@ func readerInput(text string) string {
 }
 
 var ofOrder = regexp.MustCompile(`^((string|array|jsonb?(_object)?)_agg|array|any_value|row_number|ntile|lag|lead|` +
-	`(first|last|nth)_value)\($|^(limit|offset|fetch)\(?$`)
+	`(first|last|nth)_value)\($`)
+
+// choosesRows reports whether token i begins a clause that keeps only some rows.
+func (t tokens) choosesRows(i int) bool {
+	return slices.Contains([]string{"limit", "offset", "fetch"}, strings.TrimSuffix(t.word(i), "(")) ||
+		t.word(i) == "distinct" && t.word(i+1) == "on("
+}
+
+// isChoice reports whether the result of token i depends on the order of rows that tie.
+func (t tokens) isChoice(i int) bool {
+	return ofOrder.MatchString(t.word(i)) || t.at(i) == "ROWS" || t.choosesRows(i)
+}
 
 // openChoice returns something in a definition whose result depends on the order of rows that tie, or "".
 func openChoice(text string) (found string) {
 	t := scan(text)
 	for i := range t {
-		if ofOrder.MatchString(t.word(i)) || t.at(i) == "ROWS" {
-			found = cmp.Or(found, t.at(i))
-		} else if t.word(i) == "distinct" && t.word(i+1) == "on(" {
+		if t.isChoice(i) && t.word(i) == "distinct" {
 			found = cmp.Or(found, "DISTINCT ON")
+		} else if t.isChoice(i) {
+			found = cmp.Or(found, t.at(i))
 		}
 	}
 	return found

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/flyball-stream/flyball/cluster/command"
 )
 
@@ -66,76 +68,90 @@ func (k *keeper) verifyView(ctx context.Context, j *job, v *view) (code int, err
 		fmt.Fprintf(out, "%s no longer follows its view: %s\n", cmp.Or(v.Target.SQL, v.Name), indent(v.Problem))
 		return exitNo, nil
 	}
-	c, err := k.compareNow(ctx, j, v, false)
-	if err == nil && c.differing > 0 {
-		c, err = k.compareNow(ctx, j, v, true)
-	}
+	l, cause, err := k.db.findLeeway(ctx, v)
 	if err != nil {
 		return 0, err
 	}
-	if c.differing == 0 {
-		fmt.Fprintf(out, "%s equals its view (rows: %d)\n", v.Target.SQL, c.rows)
-		return command.ExitOK, nil
+	var c comparison
+	for _, locks := range []bool{false, true} {
+		err = k.db.patiently(ctx, func() (err error) {
+			c, err = k.compareNow(ctx, j, v, l, locks)
+			return err
+		})
+		if err != nil {
+			return 0, err
+		}
+		if c.differing == 0 {
+			fmt.Fprintf(out, "%s equals its view (rows: %d)\n", v.Target.SQL, c.rows)
+			return command.ExitOK, nil
+		}
 	}
 
 	fmt.Fprintf(out, "%s differs from its view (rows: %d, differences: %d)\n    %s\n", v.Target.SQL, c.rows,
 		c.differing, strings.Join(c.examples, "\n    "))
-	return k.explainDifference(ctx, j, v)
-}
-
-// explainDifference prints why a table may differ from its view, and returns the exit code.
-func (k *keeper) explainDifference(ctx context.Context, j *job, v *view) (code int, err error) {
-	defer func() { _ = k.db.exec(ctx, "DISCARD TEMP") }() // temporary views would block migrations
-	if err := k.chooseInput(ctx, nil, j, v); err != nil {
-		return 0, err
+	for line := range strings.Lines(v.Warning) {
+		fmt.Fprintf(out, "    a likely cause: %s\n", strings.TrimSpace(line))
 	}
-	out := k.host.Stdout()
-	if i := slices.IndexFunc(v.warnings, isOfCollation); i >= 0 {
-		fmt.Fprintf(out, "    a collation is the likely cause: %s\n", v.warnings[i])
+	if c.isCertain || v.Warning != "" && v.Accepts != acceptsNone {
 		return exitNo, nil
 	}
-	functions, err := k.db.texts(ctx, "SELECT pg_get_functiondef(unnest($1::oid[]))", v.Functions)
-	switch bodies := strings.Join(functions, "\n"); {
-	case readsClock(bodies):
-		fmt.Fprintln(out, "    a function reads the clock, so PostgreSQL's answer is of a later time")
-	case openChoice(v.Query+" "+bodies) != "":
-		fmt.Fprintf(out, "    %s leaves the answer open, unless its ORDER BY has no ties\n",
-			openChoice(v.Query+" "+bodies))
-	default:
-		return exitNo, err
-	}
+	fmt.Fprintf(out, "    %s; all that is determined is equal\n", cause)
 	return exitOpen, nil
+}
+
+// findLeeway returns what a view leaves open, and why.
+func (d *database) findLeeway(ctx context.Context, v *view) (l leeway, cause string, err error) {
+	const query = "SELECT lower(proname), pg_get_functiondef(oid) FROM pg_proc WHERE oid = ANY ($1)"
+	var names []string
+	var name, definition, bodies string
+	rows, _ := d.Query(ctx, query, v.Functions) // rows has the error
+	_, err = pgx.ForEachRow(rows, []any{&name, &definition}, func() error {
+		names, bodies = append(names, name), bodies+"\n"+definition
+		return nil
+	})
+	cause = openChoice(v.Query+" "+bodies) + " leaves the answer open, unless its ORDER BY has no ties"
+	if readsClock(bodies) {
+		cause = "a function reads the clock, so PostgreSQL's answer is of a later time"
+	} else if openChoice(bodies) == "" {
+		names = nil
+	}
+	isOpen := func(word string) bool { // any function may call the one with the choice
+		call, ok := strings.CutSuffix(word, "(")
+		return ok && slices.Contains(names, lastPart(call))
+	}
+	return leewayOf(v.Query, isOpen), cause, err
 }
 
 // awaitRevision returns a job and its view after its processes have dealt with all migrations so far.
 func (d *database) awaitRevision(ctx context.Context, j *job, v *view) (*job, *view, error) {
-	const query = `SELECT is_running, stamp = (` + stampSQL + `)
-		FROM flyball_keep.jobs JOIN flyball_keep.positions ON job = name WHERE name = $1`
-	for end := time.Now().Add(catchUpTime); ; _ = pause(ctx, 100*time.Millisecond) { // the query fails with ctx
-		var isRunning, isRevised bool
-		switch err := d.QueryRow(ctx, query, j.Name).Scan(&isRunning, &isRevised); {
-		case err != nil:
-			return nil, nil, err
-		case !isRunning:
-			return nil, nil, fmt.Errorf("job %q is stopped; verify while keep runs", j.Name)
-		case isRevised:
-			jobs, err := d.jobs(ctx)
-			if err == nil {
-				j, v, err = d.lookUp(ctx, jobs, v.Name)
-			}
-			if err == nil && j == nil {
-				err = errors.New("it has been removed")
-			}
-			return j, v, err
-		case time.Now().After(end):
-			return nil, nil, fmt.Errorf("job %q has not followed a migration; see flyball_keep.status", j.Name)
-		}
+	const query = "SELECT is_running FROM flyball_keep.positions WHERE job = $1"
+	var isRunning bool
+	if err := d.QueryRow(ctx, query, j.Name).Scan(&isRunning); err != nil {
+		return nil, nil, err
+	} else if !isRunning {
+		return nil, nil, fmt.Errorf("job %q is stopped; verify while keep runs", j.Name)
 	}
+	err := d.exec(ctx, "CALL flyball_keep.flyball_wait($1, $2, nullif($3::oid, 0))", catchUpTime, j.Name, v.Target.OID)
+	if err != nil && serverError(err).Code != notInPrerequisiteState { // the view has the problem
+		return nil, nil, err
+	}
+	jobs, err := d.jobs(ctx)
+	if err == nil {
+		j, v, err = d.lookUp(ctx, jobs, v.Name)
+	}
+	if err == nil && j == nil {
+		err = errors.New("it has been removed")
+	}
+	return j, v, err
 }
 
 // compareNow compares a table with its view in a new snapshot, with the clock of the job's latest commit.
-func (k *keeper) compareNow(ctx context.Context, j *job, v *view, locks bool) (c comparison, err error) {
+func (k *keeper) compareNow(ctx context.Context, j *job, v *view, l leeway, locks bool) (c comparison, err error) {
 	d, query := &k.db, v.Query
+	columns, err := d.columnsOfQuery(ctx, query)
+	if err != nil {
+		return c, err
+	}
 	var probe int64
 	if readsClock(query) {
 		const insert = "INSERT INTO flyball_keep.marks (is_probe) VALUES (true) RETURNING id"
@@ -161,7 +177,10 @@ func (k *keeper) compareNow(ctx context.Context, j *job, v *view, locks bool) (c
 		}
 		query = atTime(query, now)
 	}
-	return d.compare(ctx, v.Target, query)
+	if err := d.exec(ctx, userSettings); err != nil {
+		return c, err
+	}
+	return d.compare(ctx, v.Target, query, namesOf(columns), l)
 }
 
 func (d *database) catchUp(ctx context.Context, v *view, timeout time.Duration) error {
@@ -173,7 +192,7 @@ func (d *database) beginCaughtUp(ctx context.Context, v *view, timeout time.Dura
 	if err := d.catchUp(ctx, v, timeout); err != nil {
 		return err
 	}
-	return d.exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY; SET LOCAL timezone TO DEFAULT; SELECT")
+	return d.exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY; "+limitLocks+"; SELECT")
 }
 
 // beginAtRest takes a snapshot in which the table of a view has all writes.
