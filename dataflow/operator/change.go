@@ -41,6 +41,8 @@ type Trial struct {
 	IsRepeated bool
 	// Warn, if not nil, takes the warnings that the connector would log in a run. The command plan shows them.
 	Warn func(text string)
+	// SkipsCollations says that the caller compares a script with the collations of its database, so Warn is not told.
+	SkipsCollations bool
 	// Uses, if not nil, takes the server of a connector's database. The engine warns if a failover of that server would
 	// break the flow's guarantee. It is for the built-in connectors, as are the next two fields.
 	Uses func(Primary)

@@ -23,7 +23,7 @@ func (v *survey) checkUses(all []*binding, t operator.Trial) error {
 	for _, d := range differences {
 		if d.IsOfType && t.Restored == 0 {
 			refusals = append(refusals, errors.New(d.Text))
-		} else if t.Warn != nil {
+		} else if t.Warn != nil && !(d.IsOfCollation && t.SkipsCollations) {
 			t.Warn(d.Text)
 		}
 	}

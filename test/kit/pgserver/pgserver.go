@@ -54,13 +54,22 @@ func output(t testing.TB, cmd *exec.Cmd) string {
 // Database returns the URL of a new database for a superuser. The end of the test drops it with its replication slots.
 func Database(t testing.TB) string {
 	t.Helper()
+	if os.Getenv("POSTGRES_URL") == "" {
+		return Start(t).URL()
+	}
+	return DatabaseWith(t, "")
+}
+
+// DatabaseWith is [Database] with some options of CREATE DATABASE.
+func DatabaseWith(t testing.TB, options string) string {
+	t.Helper()
 	shared := os.Getenv("POSTGRES_URL")
 	if shared == "" {
-		return Start(t).URL()
+		shared = Start(t).URL()
 	}
 	u := parseURL(t, shared)
 	name := "test_" + strings.ToLower(rand.Text())
-	SQL(t, shared, "CREATE DATABASE "+name)
+	SQL(t, shared, "CREATE DATABASE "+name+" "+options)
 	t.Cleanup(func() {
 		SQL(t, shared, "ALTER DATABASE "+name+" ALLOW_CONNECTIONS false",
 			"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '"+name+"'",

@@ -20,6 +20,8 @@ type Difference struct {
 	Text string
 	// IsOfType says that the cause is the column's type, and not a collation, a scale or a zone.
 	IsOfType bool
+	// IsOfCollation says that the cause is its collation.
+	IsOfCollation bool
 }
 
 // A Database compares columns with its catalog.
@@ -45,11 +47,11 @@ func (d Database) Compare(
 
 	var all []Difference
 	for _, u := range uses {
-		add := func(cause string, isOfType bool) {
+		add := func(cause string, d Difference) {
 			isKnown := slices.ContainsFunc(all, func(x Difference) bool { return strings.HasSuffix(x.Text, cause) })
 			if cause != "" && !isKnown {
-				text := fmt.Sprintf("%s: the query %s column %s of %s, %s", u.At, u.Op, c.SQL, t.SQL, cause)
-				all = append(all, Difference{text, isOfType})
+				d.Text = fmt.Sprintf("%s: the query %s column %s of %s, %s", u.At, u.Op, c.SQL, t.SQL, cause)
+				all = append(all, d)
 			}
 		}
 		ofType := c.typeDifference(u)
@@ -59,18 +61,18 @@ func (d Database) Compare(
 			}
 		}
 		if ofType != "" {
-			add(ofType, true)
+			add(ofType, Difference{IsOfType: true})
 			continue
 		}
 		ofZone, err := c.zoneDifference(d.Zone, u)
 		if err != nil {
 			return nil, err
 		}
-		for _, cause := range []string{
-			c.scaleDifference(u), c.formDifference(u), c.labelDifference(u), c.collationDifference(u), ofZone,
-		} {
-			add(cause, false)
+		for _, cause := range []string{c.scaleDifference(u), c.formDifference(u), c.labelDifference(u)} {
+			add(cause, Difference{})
 		}
+		add(c.collationDifference(u), Difference{IsOfCollation: true})
+		add(ofZone, Difference{})
 	}
 	return all, nil
 }

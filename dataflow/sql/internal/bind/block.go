@@ -24,6 +24,7 @@ type block struct {
 	targets  []connector.Column // of INSERT, which give VALUES its types
 
 	variables map[expr.ID]*expr.Expr // the values of the columns, in the outermost block of a function
+	inputs    []*expr.Expr           // the arguments of that function
 	phrases   []phrase
 
 	references func() map[reference]bool // the query's references that may be whole rows

@@ -4,6 +4,7 @@ package bind
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,11 +31,14 @@ type Catalog struct {
 	// Uses is as in [connector.Table], and KeepsCasts as in [expr.Binder].
 	Uses       func(table, column string) []dynamic.Use
 	KeepsCasts bool
+	// Notes is as in [expr.Binder].
+	Notes *expr.Notes
 	// IsFormer reports whether queries inherit no order, as in release 0.5.0. It is called only where that matters.
 	IsFormer func() bool
 
 	// The settings of SET.
 	Zone             *time.Location
+	DateOrder        row.DateOrder
 	Drops, IsBounded bool
 	Planner          int
 
@@ -66,7 +70,7 @@ func NewCatalog() *Catalog {
 
 // binder returns a binder for the expressions of a script.
 func (c *Catalog) binder(s *fault.Script) *expr.Binder {
-	return &expr.Binder{Script: s, Zone: c.Zone, Funcs: c.Funcs, Types: &c.types}
+	return &expr.Binder{Script: s, Zone: c.Zone, DateOrder: c.DateOrder, Funcs: c.Funcs, Types: &c.types, Notes: c.Notes}
 }
 
 // HasCollateC reports whether an expression has the clause COLLATE "C".
@@ -153,6 +157,9 @@ func (c *Catalog) Query(name string, s *fault.Script) rel.Query {
 	return c.refer(v, c.start)
 }
 
+// isoStyle matches the only style of output that may precede the order in a value of datestyle.
+var isoStyle = regexp.MustCompile(`(?i)^iso *, *`)
+
 func (c *Catalog) set(s *ast.VariableSetStmt) {
 	if c.hasBegun {
 		fault.Throw(c.start, "a setting applies to the whole script; put SET before all other statements")
@@ -177,6 +184,10 @@ func (c *Catalog) set(s *ast.VariableSetStmt) {
 			fault.Throw(at, "time zone %q is unknown; use a name such as 'Europe/Berlin' or 'UTC'", value)
 		}
 		c.Zone = zone
+	case "datestyle":
+		orders := map[string]row.DateOrder{"mdy": row.MDY, "dmy": row.DMY, "ymd": row.YMD}
+		value = isoStyle.ReplaceAllString(value, "")
+		c.DateOrder = orders[oneOf("mdy", "dmy", "ymd")]
 	case "on_error":
 		c.Drops = oneOf("fail", "drop") == "drop"
 	case "state":
@@ -184,7 +195,8 @@ func (c *Catalog) set(s *ast.VariableSetStmt) {
 	case "planner":
 		c.Planner, _ = strconv.Atoi(oneOf("1", "2"))
 	default:
-		fault.Throw(c.start, "there is no setting %q; use one of: on_error, planner, state, timezone", s.Name)
+		fault.Throw(c.start, "there is no setting %q; use one of: datestyle, on_error, planner, state, timezone",
+			s.Name)
 	}
 }
 

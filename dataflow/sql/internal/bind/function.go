@@ -1,7 +1,6 @@
 package bind
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -107,6 +106,7 @@ func (c *Catalog) inBody(f *function, values []*expr.Expr, bind func(*block)) {
 
 		b := c.block(nil)
 		b.node, b.variables = &rel.Node{Kind: rel.Unit, At: f.at}, map[expr.ID]*expr.Expr{}
+		b.inputs = values
 		for i, p := range f.inputs {
 			b.declare(p.Name, values[i])
 		}
@@ -129,7 +129,13 @@ func (b *block) outermost() *block {
 }
 
 // current returns the value of a parameter or a variable, and any other expression itself.
-func (b *block) current(e *expr.Expr) *expr.Expr { return cmp.Or(b.outermost().variables[e.Column], e) }
+func (b *block) current(e *expr.Expr) *expr.Expr {
+	o := b.outermost()
+	if value := o.variables[e.Column]; value != nil {
+		return b.x.Inherit(value, o.inputs)
+	}
+	return e
+}
 
 // numbered returns the value of a parameter such as $1, or nil.
 func (b *block) numbered(p *ast.ParamRef) *expr.Expr {
@@ -170,7 +176,7 @@ func (b *block) inline(n *ast.Node) *expr.Expr {
 	case f.ReturnType.GetSetof():
 		return b.remember(n, b.inlineSet(f, args, at))
 	}
-	return b.remember(n, b.inlineScalar(f, args, at))
+	return b.remember(n, b.x.Inherit(b.inlineScalar(f, args, at), args))
 }
 
 func (b *block) inlineScalar(f *function, args []*expr.Expr, at fault.Pos) *expr.Expr {

@@ -116,7 +116,7 @@ func (b *block) callInFrom(n *ast.Node) rel.Query {
 	case f == nil:
 		return scalar("", b.x.Call(funcName(call), at, args...))
 	case !b.returnsRows(f):
-		return scalar(cmp.Or(f.outputs...).GetName(), b.inlineScalar(f, args, at))
+		return scalar(cmp.Or(f.outputs...).GetName(), b.x.Inherit(b.inlineScalar(f, args, at), args))
 	}
 
 	b.attach(args...)
@@ -191,6 +191,13 @@ func (c *Catalog) rowsOf(f *function, args []*expr.Expr) (q rel.Query) {
 		q.Names = apply(columns, func(c named) string { return c.name })
 		for i, column := range columns {
 			q.Exprs[i] = c.x.Cast(q.Exprs[i], column.Type, expr.Assignment)
+			switch {
+			case c.rowTypeOf(f) != nil:
+			case len(columns) == 1:
+				q.Exprs[i] = c.x.Inherit(q.Exprs[i], args)
+			default: // the fields of a record have the collations of their types
+				q.Exprs[i] = c.x.Inherit(q.Exprs[i], nil)
+			}
 		}
 	})
 	q.Node = q.Node.Where(c.present(f, args)...)
@@ -227,7 +234,7 @@ func zip(sets ...*expr.Set) *expr.Set {
 	if len(sets) == 1 {
 		return sets[0]
 	}
-	all := &expr.Set{Name: "zip"}
+	all := &expr.Set{Name: "zip", Parts: sets}
 	for _, s := range sets {
 		all.Name += fmt.Sprintf(" %s/%d", s.Name, len(s.Args))
 		all.Args, all.Types = append(all.Args, s.Args...), append(all.Types, s.Types...)

@@ -28,6 +28,10 @@ type Binder struct {
 	Hook func(n *ast.Node) *Expr
 	// KeepsCasts says that a cast with :: or CAST from text to text stays in the expression.
 	KeepsCasts bool
+	// DateOrder applies where text becomes a date.
+	DateOrder row.DateOrder
+	// Notes is nil unless the script is bound only to be studied.
+	Notes *Notes
 
 	depth  int
 	isLazy bool // the current node may never be computed, as under CASE
@@ -306,5 +310,5 @@ func (b *Binder) fold(e *Expr) *Expr {
 		return e
 	}
 	v.S = strings.Clone(v.S)
-	return e.folded(v)
+	return b.folded(e, v)
 }

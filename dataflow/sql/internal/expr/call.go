@@ -33,7 +33,7 @@ func (b *Binder) Call(op string, at fault.Pos, args ...*Expr) *Expr {
 }
 
 func (b *Binder) site(at fault.Pos, result row.Kind) *builtin.Site {
-	return &builtin.Site{At: at, Zone: b.Zone, Kind: result}
+	return &builtin.Site{At: at, Zone: b.Zone, Kind: result, DateOrder: b.DateOrder}
 }
 
 // zoneOf returns the name of the zone, unless it is UTC or e has nothing to do with a timestamptz.
@@ -158,6 +158,8 @@ type Set struct {
 	Args    []*Expr
 	Columns []string // "" is named by the alias
 	Types   []row.Type
+	// Parts has the calls whose rows it puts side by side, or is nil.
+	Parts []*Set
 	// Each sets out and calls yield for each row. It is safe for concurrent use.
 	Each func(args, out []row.Value, yield func())
 }

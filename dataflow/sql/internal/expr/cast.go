@@ -95,14 +95,14 @@ func (b *Binder) Cast(e *Expr, to row.Type, c Coercion) *Expr {
 	}
 	r := &Expr{Op: OpCast, Type: to, At: e.At, Args: []*Expr{e}}
 	isCut := c == Explicit && to.Precision != 0 && to.Scalar().Kind.IsString()
-	r.detail = b.zoneOf(r)
+	r.detail = b.zoneOf(r) + b.dateOrderOf(e, to)
 	if isCut {
 		r.detail = strings.TrimSpace("cut " + r.detail)
 	}
 	site, f := b.site(e.At, cmp.Or(to.Elem, to.Kind)), conversion(from, to, isCut)
 	r.compile = func(_ *Expr, args []Eval) Eval { return compileOne(site, f, args[0]) }
 	if from.Kind == row.Null && e.Op == OpConst { // a bad literal is a mistake even where it is never used
-		return r.folded(r.Compile(nil)(nil))
+		return b.folded(r, r.Compile(nil)(nil))
 	}
 	return b.fold(r)
 }
@@ -155,7 +155,7 @@ func bareConversion(from, to row.Type) builtin.One {
 	switch {
 	case to.Kind == row.Enum || to.Kind == row.Opaque && to.Def.IsReadable():
 		return func(c *builtin.Site, v row.Value) row.Value {
-			v, err := row.Parse(v.S, to, c.Zone)
+			v, err := c.DateOrder.Parse(v.S, to, c.Zone)
 			c.Check(err)
 			return v
 		}
@@ -298,7 +298,7 @@ func (b *Binder) typeCast(n *ast.TypeCast, at fault.Pos) *Expr {
 	if e.Type.Kind == row.Null && !e.Value.IsNull() {
 		v, err := row.ParseInterval(e.Value.S, unit)
 		fault.Check(e.At, err)
-		e = Const(v, t.Bare(), e.At)
+		e = b.folded(&Expr{Op: OpCast, Type: t.Bare(), At: e.At, Args: []*Expr{e}}, v)
 	}
 	e = b.Cast(e, t, Explicit)
 	if unit == "second" {
@@ -306,6 +306,9 @@ func (b *Binder) typeCast(n *ast.TypeCast, at fault.Pos) *Expr {
 	}
 	return b.Call("date_trunc", cmp.Or(at, e.At), Const(row.TextOf(unit), textType, at), e)
 }
+
+// OpIsValid begins the operation of pg_input_is_valid. Its definition is the type.
+const OpIsValid = "is valid "
 
 // isValid binds pg_input_is_valid, which reports whether a text can be read as a type.
 func (b *Binder) isValid(at fault.Pos, text, name *Expr) *Expr {
@@ -324,11 +327,13 @@ func (b *Binder) isValid(at fault.Pos, text, name *Expr) *Expr {
 	if t.Kind == row.Null {
 		fault.Throw(name.At, "pg_input_is_valid needs the name of a type as a constant, such as 'integer'")
 	}
-	site := b.site(at, row.Bool)
-	return b.fold(Custom("is valid "+t.String(), boolType, at, func(args []Eval) Eval {
+	site, text := b.site(at, row.Bool), b.Cast(text, textType, Implicit)
+	e := Custom(OpIsValid+t.String(), boolType, at, func(args []Eval) Eval {
 		return compileOne(site, func(c *builtin.Site, v row.Value) row.Value {
-			_, err := row.Parse(v.S, t, c.Zone)
+			_, err := c.DateOrder.Parse(v.S, t, c.Zone)
 			return row.BoolOf(err == nil)
 		}, args[0])
-	}, b.Cast(text, textType, Implicit)))
+	}, text)
+	e.Definition, e.detail = t, b.dateOrderOf(text, t)
+	return b.fold(e)
 }

@@ -18,6 +18,9 @@ func (b *Binder) collate(n *ast.CollateClause, at fault.Pos) *Expr {
 	}
 	switch name := nameOf(n.Collname); name {
 	case "pg_c_utf8", "default", "C.utf8", "C.UTF-8":
+		if b.Notes != nil {
+			return noted(OpCollation+name, e)
+		}
 	case "C", "POSIX", "ucs_basic":
 		b.types().hasCollateC = true
 		return Custom(OpCollateC, e.Type, e.At, func(args []Eval) Eval { return args[0] }, e)

@@ -151,6 +151,9 @@ func (b *Binder) RecordSet(name string, at fault.Pos, args []*Expr, definitions 
 	for _, n := range definitions {
 		f := row.Field{Name: n.GetColumnDef().Colname, Type: b.Type(n.GetColumnDef().TypeName)}
 		checkOpaqueCast(Const(row.Value{}, textType, at), f.Type)
+		if n.GetColumnDef().CollClause != nil && b.Notes != nil {
+			b.Notes.IgnoredCollations = append(b.Notes.IgnoredCollations, at)
+		}
 		columns, set.Columns, set.Types = append(columns, f), append(set.Columns, f.Name), append(set.Types, f.Type)
 	}
 
@@ -158,6 +161,7 @@ func (b *Binder) RecordSet(name string, at fault.Pos, args []*Expr, definitions 
 	arg := Custom(OpCast, input, at, func(args []Eval) Eval { return args[0] }, b.Cast(args[0], input, Implicit))
 	result := row.Type{Kind: row.Record, Def: &row.Definition{Fields: columns}}
 	arg.detail, arg.isZoned = result.Identity()+" "+b.Zone.String(), result.Has(row.Timestamptz)
+	arg.detail += b.dateOrderOf(arg, result)
 	set.Args = []*Expr{arg}
 
 	site, isOfArray := b.site(at, row.Record), strings.HasSuffix(name, "set")

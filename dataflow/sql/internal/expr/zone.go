@@ -72,7 +72,10 @@ func lacksOffset(v row.Value, t row.Type) bool {
 }
 
 // folded returns the constant that replaces an expression with the value v.
-func (e *Expr) folded(v row.Value) *Expr {
+func (b *Binder) folded(e *Expr, v row.Value) *Expr {
+	if b.Notes != nil {
+		b.Notes.Folded = append(b.Notes.Folded, e)
+	}
 	c := Const(v, e.Type, e.At)
 	c.isZoned = e.ReadsZone()
 	return c

@@ -32,7 +32,7 @@ func (v Value) Map(f func(Value) Value) Value {
 	return Value{Kind: Array, S: string(b)}
 }
 
-func parseArray(s string, elem Type, zone *time.Location) (Value, error) {
+func parseArray(s string, elem Type, zone *time.Location, order DateOrder) (Value, error) {
 	if strings.HasPrefix(s, "[") && strings.Contains(s, "]=") {
 		return Value{}, ErrDimensions
 	}
@@ -54,7 +54,7 @@ func parseArray(s string, elem Type, zone *time.Location) (Value, error) {
 		var v Value
 		if !isPlain || !strings.EqualFold(text, "null") {
 			var err error
-			if v, err = Parse(text, elem, zone); err != nil {
+			if v, err = order.Parse(text, elem, zone); err != nil {
 				return v, err
 			}
 		}

@@ -22,14 +22,14 @@ var Opaques = map[string]*Definition{
 func (d *Definition) IsReadable() bool { return Opaques[d.Name] == d }
 
 // parseOpaque gives a value of a readable type the text that PostgreSQL prints in UTC, and leaves any other as it is.
-func (d *Definition) parseOpaque(s string, zone *time.Location) (Value, error) {
+func (d *Definition) parseOpaque(s string, zone *time.Location, order DateOrder) (Value, error) {
 	switch {
 	case !d.IsReadable():
 		return parseString(s, Opaque)
 	case d.Bound == Null:
 		return parseInet(s)
 	}
-	r, err := ParseRange(s, d.Bound, zone)
+	r, err := parseRange(s, d.Bound, zone, order)
 	if err != nil {
 		return Value{}, err
 	}

@@ -20,7 +20,11 @@ type Bound struct {
 }
 
 // ParseRange reads a range whose bounds have a kind.
-func ParseRange(s string, k Kind, zone *time.Location) (r Range, err error) {
+func ParseRange(s string, k Kind, zone *time.Location) (Range, error) {
+	return parseRange(s, k, zone, MDY)
+}
+
+func parseRange(s string, k Kind, zone *time.Location, order DateOrder) (r Range, err error) {
 	if s = trim(s); strings.EqualFold(s, "empty") {
 		return Range{IsEmpty: true}, nil
 	}
@@ -30,7 +34,7 @@ func ParseRange(s string, k Kind, zone *time.Location) (r Range, err error) {
 	}
 	parse := func(text string) (v Value) {
 		if text != "" && err == nil {
-			v, err = Parse(strings.ReplaceAll(text, `"`, ""), Type{Kind: k}, zone)
+			v, err = order.Parse(strings.ReplaceAll(text, `"`, ""), Type{Kind: k}, zone)
 		}
 		return v
 	}

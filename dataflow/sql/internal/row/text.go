@@ -31,7 +31,10 @@ func trim(s string) string {
 
 // Parse reads a value as PostgreSQL's input function does, and applies the modifiers. Zone applies to a timestamptz
 // that names none; nil means UTC. The value may share memory with the text.
-func Parse(text string, t Type, zone *time.Location) (v Value, err error) {
+func Parse(text string, t Type, zone *time.Location) (Value, error) { return MDY.Parse(text, t, zone) }
+
+// Parse is like the function [Parse], but reads the numbers of a date in this order.
+func (o DateOrder) Parse(text string, t Type, zone *time.Location) (v Value, err error) {
 	switch t.Kind {
 	case Bool:
 		v, err = parseBool(strings.ToLower(trim(text)))
@@ -42,7 +45,7 @@ func Parse(text string, t Type, zone *time.Location) (v Value, err error) {
 	case Numeric:
 		v, err = parseNumeric(trim(text))
 	case Date, Timestamp, Timestamptz:
-		v, err = parseTime(trim(text), t.Kind, zone)
+		v, err = parseTime(trim(text), t.Kind, zone, o)
 	case Interval:
 		v, err = parseInterval(trim(text), "second")
 	case Bytea:
@@ -52,13 +55,13 @@ func Parse(text string, t Type, zone *time.Location) (v Value, err error) {
 	case JSONB:
 		v, err = parseJSON(text)
 	case Array:
-		v, err = parseArray(trim(text), t.Element(), zone)
+		v, err = parseArray(trim(text), t.Element(), zone, o)
 	case JSONText:
 		v, err = parseJSONText(text)
 	case Enum:
 		v, err = t.Def.parseLabel(text)
 	case Opaque:
-		v, err = t.Def.parseOpaque(text, zone)
+		v, err = t.Def.parseOpaque(text, zone, o)
 	case OID:
 		v, err = parseOID(trim(text))
 	case Time:

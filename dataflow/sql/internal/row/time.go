@@ -127,7 +127,17 @@ func cutFraction(s string) (micros int64, rest string) {
 	return int64(math.RoundToEven(f * Second)), s[n:]
 }
 
-func parseTime(s string, k Kind, zone *time.Location) (Value, error) {
+// A DateOrder is the order of the numbers in a date such as 03/04/2026, as in PostgreSQL's setting DateStyle.
+type DateOrder string
+
+// The orders. A date that begins with its year, or has the name of its month, is the same in all.
+const (
+	MDY DateOrder = ""
+	DMY DateOrder = "DMY"
+	YMD DateOrder = "YMD"
+)
+
+func parseTime(s string, k Kind, zone *time.Location, order DateOrder) (Value, error) {
 	c := Civil{Zone: zone}
 	if !c.readISO(s) {
 		lower := strings.ToLower(s)
@@ -141,7 +151,7 @@ func parseTime(s string, k Kind, zone *time.Location) (Value, error) {
 			return Value{}, Unsupported("the time '" + word + "' is not supported; " + ClockRemedy)
 		}
 		c = Civil{Zone: zone}
-		if err := c.read(s); err != nil {
+		if err := c.read(s, order); err != nil {
 			return Value{}, err
 		}
 	}
@@ -205,7 +215,7 @@ var (
 )
 
 // read takes out the time of day, and then reads the date, the era and the zone.
-func (c *Civil) read(s string) error {
+func (c *Civil) read(s string, order DateOrder) error {
 	s = s[len(weekday.FindString(s)):]
 	if m := timeOfDay.FindStringSubmatch(s); m != nil {
 		fraction, _ := cutFraction(m[4] + m[8])
@@ -223,6 +233,14 @@ func (c *Civil) read(s string) error {
 		if m := form.FindStringSubmatch(s); m != nil {
 			if c.Year, c.Month, c.Day = atoi(m[form.year]), monthOf(m[form.month]), atoi(m[form.day]); c.Year == 0 {
 				return errRange
+			}
+			if form.month == 1 && isDigit(m[1][0]) {
+				switch order {
+				case DMY:
+					c.Month, c.Day = c.Day, c.Month
+				case YMD:
+					return errRange
+				}
 			}
 			return c.readSuffixes(s[len(m[0]):])
 		}

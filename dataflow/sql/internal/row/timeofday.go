@@ -14,10 +14,10 @@ func parseTimeOfDay(s string) (Value, error) {
 		return Value{}, errSyntax
 	}
 	if m[1] != "" {
-		if _, err := parseTime(trim(m[1]), Date, nil); err != nil {
+		if _, err := parseTime(trim(m[1]), Date, nil, MDY); err != nil {
 			return Value{}, err
 		}
 	}
-	v, err := parseTime("1970-01-01 "+m[2], Timestamp, nil)
+	v, err := parseTime("1970-01-01 "+m[2], Timestamp, nil, MDY)
 	return Value{Kind: Time, N: v.N}, err
 }

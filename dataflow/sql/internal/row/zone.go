@@ -3,6 +3,7 @@ package row
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -59,6 +60,12 @@ func Zone(name string) (*time.Location, error) {
 		}
 	}
 	return nil, fmt.Errorf("time zone %.60q not recognized; use a name such as Europe/Paris", name)
+}
+
+// HasAbbreviation reports whether a word of a text is the abbreviation of another zone than UTC.
+func HasAbbreviation(text string) bool {
+	words := zoneWord.FindAllString(strings.ToLower(text), -1)
+	return slices.ContainsFunc(words, func(w string) bool { return abbreviations[w] != 0 })
 }
 
 // ZoneIn is like [Zone], but an abbreviation is resolved in the script's zone: CST is China's in Asia/Shanghai.

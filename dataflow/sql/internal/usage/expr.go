@@ -67,8 +67,14 @@ func (a *analysis) value(e *expr.Expr) value {
 	if l, ok := e.Definition.(*rel.Local); ok {
 		return a.local(l, args)
 	}
+	return a.result(e, args).with(a.noteCall(e, args))
+}
 
+// result records the uses of an expression's own operation, and returns its value.
+func (a *analysis) result(e *expr.Expr, args []value) value {
 	switch {
+	case e.Op == expr.OpInherit:
+		return args[0]
 	case e.Op == expr.OpCollateC: // the collation of the column no longer matters
 		return value{hasCollateC: true}
 	case strings.HasPrefix(e.Op, "field "):
@@ -95,12 +101,17 @@ func resultOf(args []value) (v value) {
 	return v
 }
 
+// nameOf returns the operator or function that an expression applies to single values.
+func nameOf(e *expr.Expr) string {
+	if e.Op == "||" && e.Type.Kind == row.Array {
+		return "array_cat"
+	}
+	return strings.TrimSuffix(strings.TrimSuffix(e.Op, " any"), " all")
+}
+
 // apply records the uses of a call, and returns its value.
 func (a *analysis) apply(e *expr.Expr, args []value) value {
-	name := strings.TrimSuffix(strings.TrimSuffix(e.Op, " any"), " all")
-	if name == "||" && e.Type.Kind == row.Array {
-		name = "array_cat"
-	}
+	name := nameOf(e)
 	args = collatable(e.Args, args)
 	refuseASCII(name, e, args)
 	ops, isKnown := operations[name]

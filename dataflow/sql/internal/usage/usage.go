@@ -1,5 +1,5 @@
-// Package usage finds the operations of queries on source columns, so that a connector can tell whether its
-// service would give another answer.
+// Package usage finds the operations of queries, and the source columns that they apply to. They tell whether a service
+// would give another answer.
 //
 // It follows each output and each condition back to the sources. An expression that nothing reads has no uses.
 package usage
@@ -17,21 +17,30 @@ import (
 type Column struct{ Table, Name string }
 
 // Of returns the uses of the columns that some sinks depend on. Their queries must not be optimized.
-func Of(sinks []*rel.Sink) map[Column][]dynamic.Use {
-	a := &analysis{
-		uses: map[Column][]dynamic.Use{}, isVisited: map[*rel.Node]bool{}, definitions: map[expr.ID]func() value{},
-	}
+func Of(sinks []*rel.Sink) map[Column][]dynamic.Use { return analyze(sinks).uses }
+
+func analyze(sinks []*rel.Sink) *analysis {
+	a := newAnalysis(&findings{uses: map[Column][]dynamic.Use{}})
 	for _, s := range sinks {
 		a.visit(s.Query.Node)
 		a.all(s.Query.Exprs)
 	}
-	return a.uses
+	return a
+}
+
+type findings struct {
+	uses       map[Column][]dynamic.Use
+	operations []Operation
 }
 
 type analysis struct {
-	uses        map[Column][]dynamic.Use
+	*findings
 	isVisited   map[*rel.Node]bool
 	definitions map[expr.ID]func() value
+}
+
+func newAnalysis(f *findings) *analysis {
+	return &analysis{findings: f, isVisited: map[*rel.Node]bool{}, definitions: map[expr.ID]func() value{}}
 }
 
 // define records how a column is computed. F is called when the column is first read. A node that passes a column on
@@ -70,9 +79,17 @@ func (a *analysis) visit(n *rel.Node) {
 		for i, e := range n.Exprs {
 			a.define(n.New[i], func() value { return a.value(e) })
 		}
+	case rel.Top:
+		a.top(n)
 	}
 	for i, c := range n.Calls {
-		a.define(n.New[len(n.New)-len(n.Calls)+i], func() value { return a.call(c) })
+		a.define(n.New[len(n.New)-len(n.Calls)+i], func() value {
+			a.window(n, c)
+			return a.call(c, n.Exprs)
+		})
+	}
+	if n.Kind == rel.Group {
+		a.groups("GROUP BY, DISTINCT or a set operation", n.At, n.Exprs)
 	}
 
 	if slices.Contains([]rel.Kind{rel.Group, rel.Top, rel.Over, rel.Window, rel.Dedupe}, n.Kind) {
@@ -87,11 +104,13 @@ func (a *analysis) scan(n *rel.Node) {
 	for i, c := range n.Source.Columns {
 		a.define(n.New[i], func() value {
 			v := value{origins: []origin{{Column: Column{n.Source.Name, c.Name}}}, table: table, index: i}
+			v.text.Collations = []Collation{{Column: v.origins[0].Column}}
 			a.use(dynamic.Read, n.At, v)
 			return v
 		})
 		if c.Type.Kind == row.Citext && slices.Contains(n.Source.Key, i) { // its rules decide which rows there are
 			a.use(dynamic.Group, n.At, a.value(n.New[i]))
+			a.note(Key, "the primary key", n.At, n.New[i])
 		}
 	}
 }
@@ -114,11 +133,12 @@ func (a *analysis) view(n *rel.Node) {
 
 func (a *analysis) union(n *rel.Node) {
 	for i, column := range n.New {
-		a.define(column, func() (v value) {
+		a.define(column, func() value {
+			var all []value
 			for _, branch := range n.Branches {
-				v = oneOf(v, a.value(branch[i]))
+				all = append(all, a.value(branch[i]))
 			}
-			return v
+			return oneOf(all...).with(anyOf(all...))
 		})
 	}
 }
@@ -128,14 +148,17 @@ func (a *analysis) expand(n *rel.Node) {
 	if n.Set.Name == "generate_series" && n.Exprs[0].IsInstant() && n.Exprs[2].MayHaveDays() {
 		a.use(dynamic.InZone, n.At, oneOf(args...))
 	}
+	texts := a.setCall(n.Set, n.At, n.Exprs, args)
 	for i, column := range n.New[:width] {
 		var v value
 		if n.Set.Name == "values" {
+			var all []value
 			for values := range slices.Chunk(args, width) {
-				v = oneOf(v, values[i])
+				all = append(all, values[i])
 			}
+			v = oneOf(all...).with(anyOf(all...))
 		} else {
-			v = a.apply(&expr.Expr{Op: n.Set.Name, At: n.At, Type: column.Type, Args: n.Exprs}, args)
+			v = a.apply(&expr.Expr{Op: n.Set.Name, At: n.At, Type: column.Type, Args: n.Exprs}, args).with(texts[i])
 		}
 		a.define(column, func() value { return v })
 	}
@@ -157,8 +180,9 @@ func (a *analysis) order(keys []*expr.Expr) {
 	}
 }
 
-// call returns the value of an aggregate or a window function.
-func (a *analysis) call(c *rel.Call) value {
+// call returns the value of an aggregate or a window function, for the groups or partitions of some keys.
+func (a *analysis) call(c *rel.Call, keys []*expr.Expr) value {
+	a.aggregate(c, keys)
 	if c.Filter != nil {
 		a.value(c.Filter)
 	}
@@ -174,15 +198,16 @@ func (a *analysis) call(c *rel.Call) value {
 	if slices.Contains(operations[c.Name], dynamic.JSON) && slices.ContainsFunc(c.Args, (*expr.Expr).IsInstant) {
 		a.use(dynamic.InZone, c.At, oneOf(args...))
 	}
-	return a.apply(&expr.Expr{Op: c.Name, At: c.At, Type: c.Type, Args: c.Args}, args)
+	e := &expr.Expr{Op: c.Name, At: c.At, Type: c.Type, Args: c.Args}
+	return a.apply(e, args).with(a.noteCall(e, args))
 }
 
 // local returns the value of an aggregate within an expression.
 func (a *analysis) local(l *rel.Local, args []value) value {
-	inner := &analysis{uses: a.uses, isVisited: map[*rel.Node]bool{}, definitions: map[expr.ID]func() value{}}
+	inner := newAnalysis(a.findings)
 	for i, column := range l.Outer {
 		inner.define(column, func() value { return args[i] })
 	}
 	inner.visit(l.Rows)
-	return inner.call(l.Call)
+	return inner.call(l.Call, nil)
 }

@@ -13,6 +13,7 @@ import (
 // A value says where the result of an expression comes from.
 type value struct {
 	origins []origin
+	text    Text
 	// hasCollateC says that a COLLATE clause has given the value the collation C.
 	hasCollateC bool
 	// If table is not nil, the value is a plain copy of its column with the index.

@@ -11,9 +11,9 @@ import (
 // A catalog reads the catalog of a database in one transaction.
 type catalog struct {
 	tx pgx.Tx
-	// The time zone and the search path with which the user's sessions begin.
-	zone string
-	path []string
+	// The time zone, the order of DateStyle and the search path with which the user's sessions begin.
+	zone, dateOrder string
+	path            []string
 }
 
 // printPath is the search path of the definitions that the server prints.
@@ -27,16 +27,18 @@ SET LOCAL intervalstyle = postgres; SET LOCAL extra_float_digits = 3; SET LOCAL 
 SET LOCAL standard_conforming_strings = on; SET LOCAL quote_all_identifiers = off; SET LOCAL jit = off;
 SET LOCAL lock_timeout = '1 min'`
 
+const userDefaults = `SELECT pg_catalog.current_setting('timezone'),
+	pg_catalog.right(pg_catalog.current_setting('datestyle'), 3), pg_catalog.current_schemas(true)`
+
 func openCatalog(ctx context.Context, conn *pgx.Conn) (*catalog, error) {
 	tx, err := conn.BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly})
 	if err != nil {
 		return nil, err
 	}
 	c := &catalog{tx: tx}
-	_, err = tx.Exec(ctx, "SET LOCAL timezone TO DEFAULT")
+	_, err = tx.Exec(ctx, "SET LOCAL timezone TO DEFAULT; SET LOCAL datestyle TO DEFAULT")
 	if err == nil {
-		err = tx.QueryRow(ctx, "SELECT pg_catalog.current_setting('timezone'), pg_catalog.current_schemas(true)").
-			Scan(&c.zone, &c.path)
+		err = tx.QueryRow(ctx, userDefaults).Scan(&c.zone, &c.dateOrder, &c.path)
 	}
 	if err == nil {
 		_, err = tx.Exec(ctx, printSettings)
@@ -117,25 +119,27 @@ type columnEntry struct {
 	TypeOID uint32
 	Type    string // with its modifiers
 	// Formula is the expression of a generated column whose values the log lacks, or "".
-	Formula string
+	Formula   string
+	Collation uint32 // or 0
 }
 
 const describeColumns = `
 SELECT attname, atttypid, format_type(atttypid, atttypmod),
 	CASE WHEN attgenerated = 'v' OR attgenerated = 's' AND current_setting('server_version_num')::int < 180000
-	THEN pg_get_expr(adbin, adrelid) ELSE '' END
+	THEN pg_get_expr(adbin, adrelid) ELSE '' END, attcollation
 FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum`
 
 // A typeEntry describes a type.
 type typeEntry struct {
 	Object
-	Kind     byte   // pg_type.typtype
-	Element  uint32 // of an array, or 0
-	Relation uint32 // the table or view whose rows have the type, or 0
-	BaseOID  uint32 // of a domain
-	Base     string
-	Labels   []string // of an enum
+	Kind      byte   // pg_type.typtype
+	Element   uint32 // of an array, or 0
+	Relation  uint32 // the table or view whose rows have the type, or 0
+	BaseOID   uint32 // of a domain
+	Base      string
+	Labels    []string // of an enum
+	Collation uint32   // of a domain, or 0
 }
 
 const describeType = `
@@ -143,7 +147,8 @@ SELECT t.oid, nspname, typname, typtype,
 	coalesce((SELECT oid FROM pg_type WHERE oid = t.typelem AND typarray = t.oid), 0),
 	coalesce((SELECT oid FROM pg_class WHERE oid = typrelid AND relkind <> 'c'), 0),
 	typbasetype, format_type(typbasetype, typtypmod),
-	ARRAY(SELECT enumlabel::text FROM pg_enum WHERE enumtypid = t.oid ORDER BY enumsortorder)
+	ARRAY(SELECT enumlabel::text FROM pg_enum WHERE enumtypid = t.oid ORDER BY enumsortorder),
+	CASE typtype WHEN 'd' THEN typcollation ELSE 0 END
 FROM pg_type t JOIN pg_namespace n ON n.oid = typnamespace WHERE t.oid = $1`
 
 // A functionEntry describes a function or an aggregate.

@@ -29,6 +29,7 @@ func newDatabase(c *catalog, all *declarations) *database {
 	return &database{
 		catalog: c, all: all, relations: map[uint32]*relation{},
 		types: map[uint32]outline.Name{}, functions: map[uint32]bool{}, overloads: map[outline.Name]outline.Name{},
+		reached: Closure{Names: map[uint32]outline.Name{}},
 	}
 }
 

@@ -245,7 +245,7 @@ func (e *expansion) text() (string, error) {
 	if len(e.databases) == 0 {
 		return edited(e.Text, e.edits), nil
 	}
-	var set, zones []string
+	var set, zones, orders []string
 	first := behindSettings(e.Script)
 	for _, st := range e.Statements {
 		if st.Verb == outline.Set {
@@ -253,13 +253,26 @@ func (e *expansion) text() (string, error) {
 		}
 	}
 	for _, d := range e.databases {
-		zones = append(zones, d.zone)
+		zones, orders = append(zones, d.zone), append(orders, d.dateOrder)
 	}
 	slices.Sort(zones)
 	if zones = slices.Compact(zones); len(zones) > 1 && !slices.Contains(set, "timezone") {
 		return "", e.Locate(0, fmt.Errorf("the databases have the time zones %s; choose one with SET timezone",
 			strings.Join(zones, " and ")))
 	}
-	head := insertion(first, settings(zones[0], set)+e.all.text()+e.Resume(first))
-	return edited(e.Text, append(e.edits, head)), nil
+	write := func(order string) string {
+		head := insertion(first, settings(zones[0], order, set)+e.all.text()+e.Resume(first))
+		return edited(e.Text, append(slices.Clone(e.edits), head))
+	}
+	if slices.Contains(set, "datestyle") {
+		return write(""), nil
+	}
+	slices.Sort(orders)
+	orders = slices.Compact(orders)
+	text := withDateOrder(orders[0], write)
+	if slices.ContainsFunc(orders[1:], func(order string) bool { return withDateOrder(order, write) != text }) {
+		return "", e.Locate(0, fmt.Errorf("the databases read dates as %s; choose one with SET datestyle",
+			strings.Join(orders, " and ")))
+	}
+	return text, nil
 }

@@ -55,6 +55,12 @@ type Closure struct {
 	Tables    []Table
 	Views     []View
 	Functions []Function
+
+	// Names has the names of the tables and views in the script, by their OIDs.
+	Names map[uint32]outline.Name
+	// Collations has the collations that Text leaves out, other than those of stored columns: those of the domains that
+	// definitions name, and of the generated columns that it computes.
+	Collations []uint32
 }
 
 // Declare returns the closure of the relations with some OIDs. Options returns the options of a table other than
@@ -90,6 +96,8 @@ func Declare(
 		}
 		db.reached.Tables = append(db.reached.Tables, t)
 	}
-	db.reached.Text = settings(c.zone, nil) + all.text() + outline.Begin("")
+	db.reached.Text = withDateOrder(c.dateOrder, func(order string) string {
+		return settings(c.zone, order, nil) + all.text() + outline.Begin("")
+	})
 	return &db.reached, nil
 }

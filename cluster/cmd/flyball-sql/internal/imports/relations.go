@@ -40,7 +40,7 @@ func (d *database) relation(ctx context.Context, oid uint32) (*relation, error) 
 	}
 	r := &relation{relationEntry: entry}
 	r.local, r.options = d.nameAndOptions(r.Object)
-	d.relations[oid] = r
+	d.relations[oid], d.reached.Names[oid] = r, r.local
 	return r, d.declare(ctx, r)
 }
 

@@ -55,6 +55,7 @@ func (d *database) compute(ctx context.Context, r *relation, c columnEntry) erro
 	}
 	formula := strings.TrimSuffix(edited(s.Text, edits)[len(head):], tail)
 	r.used[c.Name] += " GENERATED ALWAYS AS (" + formula + ")"
+	d.noteCollation(c.Collation)
 	return d.use(ctx, r, references[last].Uses(r.columnNames()))
 }
 

@@ -49,9 +49,12 @@ func (d *declarations) text() string {
 	return b.String() + strings.Join(d.views, "")
 }
 
-// settings returns the settings of a script with imports, unless the script sets them.
-func settings(zone string, own []string) string {
+// settings returns the settings of a script with imports, unless the script sets them. The order of dates may be empty.
+func settings(zone, dateOrder string, own []string) string {
 	var all []string
+	if dateOrder != "" {
+		all = append(all, "SET datestyle = "+outline.Literal(dateOrder)+";")
+	}
 	if !slices.Contains(own, "timezone") {
 		all = append(all, "SET timezone = "+outline.Literal(zone)+";")
 	}
@@ -59,6 +62,18 @@ func settings(zone string, own []string) string {
 		all = append(all, "SET planner = 2;")
 	}
 	return outline.Begin("imported settings") + strings.Join(all, "\n")
+}
+
+// withDateOrder returns the script that write returns for an order of dates. Unless an expression depends on that, the
+// script does not set it, so that it stays the same when the setting changes.
+func withDateOrder(order string, write func(order string) string) string {
+	if order != "MDY" {
+		text := write(order)
+		if s, err := outline.Parse("", text); err != nil || s.NeedsDateStyle() {
+			return text
+		}
+	}
+	return write("")
 }
 
 // An edit replaces a span of a text.

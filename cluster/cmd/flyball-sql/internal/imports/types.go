@@ -2,6 +2,7 @@ package imports
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/sql/outline"
@@ -9,12 +10,15 @@ import (
 
 // namedType imports a type that a query or function names. The type of a table's rows comes with that table.
 func (d *database) namedType(ctx context.Context, oid uint32) (outline.Name, error) {
-	if name, ok := d.types[oid]; ok {
+	if name, ok := d.types[oid]; ok && name.Schema == "" {
 		return name, nil
 	}
 	t, err := one[typeEntry](ctx, d.catalog, describeType, oid)
 	if err != nil || t.Element != 0 {
 		return outline.Name{}, err
+	}
+	if t.Collation != DefaultCollation {
+		d.noteCollation(t.Collation)
 	}
 	if t.Relation == 0 {
 		return d.valueType(ctx, oid)
@@ -26,6 +30,16 @@ func (d *database) namedType(ctx context.Context, oid uint32) (outline.Name, err
 	name := r.local
 	name.Class = outline.Type
 	return name, d.use(ctx, r, r.columnNames())
+}
+
+// DefaultCollation is the OID of the collation that stands for the database's.
+const DefaultCollation = 100
+
+// noteCollation adds a collation to the closure, unless it is 0.
+func (d *database) noteCollation(oid uint32) {
+	if oid != 0 && !slices.Contains(d.reached.Collations, oid) {
+		d.reached.Collations = append(d.reached.Collations, oid)
+	}
 }
 
 // valueType imports a type, or the elements of an array. The name has no schema if the server's own spelling is valid.

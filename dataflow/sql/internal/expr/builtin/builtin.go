@@ -140,9 +140,10 @@ func (s *Signature) Arg(i int) row.Type { return s.Args[min(i, len(s.Args)-1)] }
 
 // A Site is a call in a script. Only one goroutine may use it; others take copies.
 type Site struct {
-	At   fault.Pos
-	Zone *time.Location
-	Kind row.Kind // of the result
+	At        fault.Pos
+	Zone      *time.Location
+	Kind      row.Kind // of the result
+	DateOrder row.DateOrder
 
 	pattern, flags string
 	compiled       any // from pattern and flags; it is safe for concurrent use

@@ -21,7 +21,7 @@ func Cast(from, to row.Kind) One {
 	case to.IsString():
 		return func(c *Site, a value) value { return c.must(row.Parse(c.asText(a), row.Type{Kind: to}, nil)) }
 	case from.IsString() || from == row.Null || from.IsJSON() && to.IsJSON():
-		return func(c *Site, a value) value { return c.must(row.Parse(a.S, row.Type{Kind: to}, c.Zone)) }
+		return func(c *Site, a value) value { return c.must(c.DateOrder.Parse(a.S, row.Type{Kind: to}, c.Zone)) }
 	case from.IsInt() && to.IsInt(), from == row.Bool && to == row.Int4:
 		return func(c *Site, a value) value { return c.integer(a.N, true) }
 	case isNumber(from) && to.IsInt():

@@ -36,5 +36,5 @@ func (c *Site) populated(j row.RawJSON, t row.Type) value {
 	case t.Kind.IsJSON() && j[0] == '"':
 		return value{Kind: t.Kind, S: string(row.AppendJSON(nil, row.TextOf(c.rawText(j)), nil))}
 	}
-	return c.must(row.Parse(c.rawText(j), t, c.Zone))
+	return c.must(c.DateOrder.Parse(c.rawText(j), t, c.Zone))
 }
