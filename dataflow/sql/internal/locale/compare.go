@@ -26,28 +26,26 @@ const searches = "~~ !~~ strpos position replace split_part string_to_array stri
 
 // ofComparison returns the dependences of an operation that compares values, or parts of texts.
 func ofComparison(o usage.Operation) []Dependence {
-	orders := o.Role == usage.Sort || o.Is(dynamic.Order)
 	if isAmong(o, searches) && o.Operands[0].IsCollatable() {
 		return []Dependence{equality(usage.Common(o.Operands...))}
 	}
+	orders := o.Role == usage.Sort || o.Is(dynamic.Order)
 	if !orders && o.Role != usage.Key && !o.Is(dynamic.Equal) {
 		return nil
 	}
-	t := o.Operands[0].Type.Scalar()
-	if t.Kind == row.Citext && len(o.Operands) > 1 && !slices.ContainsFunc(o.Operands[1:], isCitext) {
+	t, text := o.Operands[0].Type.Scalar(), o.Operands[0].Text
+	others := slices.DeleteFunc(slices.Clone(o.Operands[1:]), func(other usage.Operand) bool {
+		return !other.IsCollatable() && other.Type.Scalar().Kind != row.Record // such as an index or a direction
+	})
+	for _, other := range others {
+		text = text.Or(other.Text)
+	}
+	if t.Kind == row.Citext && len(others) > 0 && !slices.ContainsFunc(others, isCitext) {
 		t = row.Type{Kind: row.Text}
 	}
-	text := o.Operands[0].Text
-	for _, other := range o.Operands[1:] {
-		if other.IsCollatable() || other.Type.Scalar().Kind == row.Record {
-			text = text.Or(other.Text)
-		}
-	}
 	all := compared(t, text, orders)
-	if t.Kind == row.Citext && len(o.Operands) > 1 && !orders {
-		if others := usage.Common(o.Operands[1:]...); others.IsKnown { // only their letters matter
-			all[0].Probes = caseless(others)
-		}
+	if constants := usage.Common(others...); t.Kind == row.Citext && !orders && len(others) > 0 && constants.IsKnown {
+		all[0].Probes = caseless(constants) // only their letters matter
 	}
 	return all
 }

@@ -45,6 +45,12 @@ func hasPart(t row.Type, f func(row.Type) bool) bool {
 	return ok
 }
 
+func isRangeOfTimes(t row.Type) bool { return t.Kind == row.Opaque && t.Def.Bound.IsTime() }
+
+func isOfFloats(t row.Type) bool {
+	return t.Kind.IsFloat() || t.Kind == row.Opaque && t.Def.Name == "point"
+}
+
 // ofOutput returns the dependences of an operation that makes text or JSON of its operands.
 func ofOutput(o usage.Operation) (all []Dependence) {
 	isJSON := o.Is(dynamic.JSON)
@@ -53,8 +59,7 @@ func ofOutput(o usage.Operation) (all []Dependence) {
 	}
 	for _, operand := range o.Operands {
 		t := operand.Type
-		isRange := func(t row.Type) bool { return t.Kind == row.Opaque && t.Def.Bound.IsTime() }
-		if expr.HasDate(t) && !isJSON || hasPart(t, isRange) {
+		if expr.HasDate(t) && !isJSON || hasPart(t, isRangeOfTimes) {
 			all = append(all, setting("DateStyle", "starts_with(current_setting('DateStyle'), 'ISO')",
 				"writes dates in another style than ISO", "use to_char, or set it to ISO"))
 		}
@@ -62,7 +67,7 @@ func ofOutput(o usage.Operation) (all []Dependence) {
 			all = append(all, setting("IntervalStyle", "current_setting('IntervalStyle') = 'postgres'",
 				"writes intervals in another style than postgres", "use to_char or extract, or set it to postgres"))
 		}
-		if hasPart(t, func(t row.Type) bool { return t.Kind.IsFloat() || t.Kind == row.Opaque && t.Def.Name == "point" }) {
+		if hasPart(t, isOfFloats) {
 			all = append(all, setting("extra_float_digits", "current_setting('extra_float_digits')::int > 0",
 				"rounds the text of floats", "cast the float to numeric first, or set it to 1"))
 		}
@@ -94,7 +99,7 @@ func zoneOf(o usage.Operation) (zone usage.Operand, ok bool) {
 
 var (
 	// negativeInterval matches an interval whose only sign is a minus before the first of several fields.
-	negativeInterval = regexp.MustCompile(`(?i)(^|[{,"])[\s@]*-[\s\d.:-]*\d[a-z\s]+[\d.]`)
+	negativeInterval = regexp.MustCompile(`(?i)(^|[{,"])[\s@]*-[\s\d.:-]*\d[a-z\s,]+[\d.]`)
 	nullElement      = regexp.MustCompile(`(?i)\bnull\b`)
 )
 
@@ -168,7 +173,7 @@ func ofEncoding(o usage.Operation) []Dependence {
 	case o.Name == "ascii":
 		test = "IN ('UTF8', 'LATIN1')"
 	case isAmong(o, "octet_length bit_length md5"), isCast && o.Result.Type.Has(row.Bytea):
-		test = "= 'UTF8'"
+		test = "IN ('UTF8', 'SQL_ASCII')"
 	case isAmong(o, "btrim ltrim rtrim") && usage.Common(o.Operands[1:]...).IsASCII:
 		return nil
 	case isAmong(o, countsCharacters), isAmong(o, "~ !~ ~* !~*"), strings.HasPrefix(o.Name, "regexp_"),

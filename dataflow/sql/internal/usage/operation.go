@@ -64,7 +64,8 @@ func (a *analysis) noteCall(e *expr.Expr, args []value) Text {
 	if e.Op == expr.OpCaseOf {
 		for i := 1; i < len(args)-1; i += 2 {
 			pair := []Operand{o.Operands[0], o.Operands[i]}
-			a.operations = append(a.operations, Operation{Name: expr.OpNotDistinct, At: e.At, Result: e, Operands: pair})
+			test := Operation{Name: expr.OpNotDistinct, At: e.At, Result: e, Operands: pair}
+			a.operations = append(a.operations, test)
 		}
 	} else if len(args) > 0 {
 		a.operations = append(a.operations, o)
@@ -152,7 +153,7 @@ func (a *analysis) aggregate(c *rel.Call, keys []*expr.Expr) {
 		}
 	case "jsonb_object_agg": // the order chooses only among the values of one key
 		a.sorts("the order of "+c.Name, c.At, append(slices.Clip(keys), c.Args[0]), order)
-	case "count", "sum", "avg", "bit_and", "bit_or", "bit_xor":
+	case "count", "sum", "avg", "bit_and", "bit_or", "bit_xor": // DISTINCT and ORDER BY sort for nothing
 	default:
 		a.sorts("the order of "+c.Name, c.At, keys, order)
 	}

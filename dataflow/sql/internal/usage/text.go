@@ -128,7 +128,7 @@ func textOf(o Operation) Text {
 		return operands[0].Field(i - 1)
 	}
 	switch {
-	case !isText(e):
+	case !holdsText(e):
 		return Text{}
 	case e.Op == expr.OpConst:
 		return constantText(e)
@@ -153,6 +153,11 @@ func textOf(o Operation) Text {
 	return computed(o)
 }
 
+// holdsText is like isText, but also true for an array of texts with two dimensions.
+func holdsText(e *expr.Expr) bool {
+	return isText(e) || e.Type.Kind == row.Opaque && e.Type.Def.Cell.IsString()
+}
+
 func collated(t Text, isExplicit bool, collations ...Collation) Text {
 	t.Collations, t.IsExplicit = collations, isExplicit
 	return t
@@ -170,7 +175,7 @@ func results(args []Operand) (all []Operand) {
 func selected(operands []Operand) Text {
 	t := nothing
 	for _, o := range operands {
-		if isText(o.Expr) {
+		if holdsText(o.Expr) {
 			t = t.Or(o.Text)
 		}
 	}

@@ -87,7 +87,9 @@ type question struct {
 }
 
 func (d *database) newProber(ctx context.Context, c *imports.Closure) (*prober, error) {
-	p := &prober{db: d, collations: map[outline.Collation]uint32{}, unplaced: c.Collations, answers: map[question]bool{}}
+	p := &prober{
+		db: d, collations: map[outline.Collation]uint32{}, unplaced: c.Collations, answers: map[question]bool{},
+	}
 	const query = `SELECT attrelid, attname, attcollation FROM pg_attribute
 		WHERE attrelid = ANY ($1) AND attcollation NOT IN (0, $2)`
 	var table, oid uint32
@@ -147,8 +149,11 @@ func (p *prober) collationsOf(ctx context.Context, x outline.Dependence) (names 
 	return append(names, more...), err
 }
 
-// untranslatable is the code of the error for a character that the database's encoding lacks.
-const untranslatable = "22P05"
+// Codes of the errors of probes.
+const (
+	untranslatable   = "22P05" // a character that the database's encoding lacks
+	unsupportedProbe = "0A000" // a pattern under a nondeterministic collation
+)
 
 // ask reports whether a probe holds. One with a text that the database cannot store does.
 func (p *prober) ask(ctx context.Context, q question) (holds bool, err error) {
@@ -157,15 +162,12 @@ func (p *prober) ask(ctx context.Context, q question) (holds bool, err error) {
 	}
 	query := "SELECT " + q.Test + " FROM (SELECT $1::text COLLATE " + q.collation + ", $2::text) texts (a, b)"
 	err = p.db.QueryRow(ctx, query, q.A, q.B).Scan(&holds)
-	if code := serverError(err).Code; code == untranslatable || code == unsupported {
+	if code := serverError(err).Code; code == untranslatable || code == unsupportedProbe {
 		holds, err = code == untranslatable, p.db.exec(ctx, "ROLLBACK TO probes")
 	}
 	p.answers[q] = holds
 	return holds, err
 }
-
-// unsupported is the code of the error for a pattern under a nondeterministic collation.
-const unsupported = "0A000"
 
 // describeDefault reads the catalog as JSON, because the names of its columns depend on the version.
 const describeDefault = `

@@ -14,6 +14,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/imports"
+	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
@@ -58,6 +60,10 @@ SELECT id FROM t ORDER BY name OFFSET 8 - 7
 SELECT id FROM t ORDER BY name COLLATE "C" LIMIT 1
 SELECT id FROM t ORDER BY id, name LIMIT 1
 SELECT id, name FROM t ORDER BY name
+SELECT id FROM t ORDER BY upper(name)
+SELECT id FROM t ORDER BY j::text COLLATE "C" LIMIT 1
+SELECT (array_agg(ARRAY[name] ORDER BY id))[2][1] < 'b' FROM t
+SELECT min(name) FROM t GROUP BY GROUPING SETS ((id), ())
 SELECT id FROM sorted
 SELECT id FROM sorted LIMIT 1
 SELECT array_agg(id) FROM sorted
@@ -89,7 +95,9 @@ SELECT id, before(name, 'b') FROM t
 SELECT id, before('b', raw), before_c(name, 'b') FROM t
 SELECT min(raw_of(id)) FROM t
 SELECT min(raw) FROM raws()
-SELECT id, is_early(id) FROM t`
+SELECT id, is_early(id) FROM t
+SELECT min(copy) FROM t
+SELECT min(k) FROM t, jsonb_to_record(j) s (k text COLLATE swedish)`
 
 	equalityQueries = `
 SELECT id FROM t WHERE email = 'ann@x'
@@ -97,6 +105,7 @@ SELECT id FROM t WHERE email IN ('ann@x', 'bob@x')
 SELECT id FROM t WHERE email COLLATE "C" = 'ann@x'
 SELECT id FROM t WHERE name = 'ADAM' OR sv = 'ADAM' OR email IS NULL
 SELECT id FROM t WHERE name::caseless = 'ADAM'
+SELECT id FROM t WHERE lower(email COLLATE pg_c_utf8) = 'ann@x'
 SELECT id FROM t WHERE email LIKE 'ann%'
 SELECT id FROM t WHERE ARRAY[email] @> ARRAY['ann@x']
 SELECT id FROM t WHERE email IN (SELECT 'ann@x')
@@ -135,6 +144,7 @@ SELECT regexp_replace(name, '\s', '', 'g') FROM t
 SELECT regexp_replace(name, 'é', 'i') FROM t
 SELECT regexp_replace(name, 'é', '', 'i') FROM t
 SELECT count(DISTINCT login) FROM t
+SELECT count(DISTINCT lower(login::text COLLATE pg_c_utf8)) FROM t
 SELECT id FROM t WHERE login = 'ZOE'
 SELECT id FROM t WHERE login LIKE 'ér%'`
 
@@ -158,11 +168,13 @@ SELECT bytes::text FROM t
 SELECT encode(bytes, 'hex') FROM t
 SELECT extract(epoch FROM due::timestamptz) FROM t
 SELECT to_char(at AT TIME ZONE 'EST', 'HH24') FROM t
-SELECT to_char(at AT TIME ZONE 'UTC', 'HH24'), to_char(at AT TIME ZONE 'Asia/Tokyo', 'HH24') AS tokyo FROM t
+SELECT to_char(at AT TIME ZONE 'UTC' AT TIME ZONE 'Australia/Sydney', 'HH24') FROM t
 SELECT (('{NULL,' || id || '}')::text[])[1] IS NULL FROM t
 SELECT id FROM t WHERE id = ANY ('{1,2}')
 SELECT is_missing(name) FROM t
+SELECT string_to_array('NULL,' || id, ',', 'NULL') FROM t WHERE name IS NOT NULL
 SELECT tab()
+SELECT 'a' || chr(92)
 SELECT to_char(f, '9G999D99') FROM t
 SELECT to_char(f, 'S9,999.99') FROM t`
 
@@ -180,20 +192,22 @@ SELECT min(name) FROM t`
 type locale struct {
 	name, options string
 	settings      []string
+	isPlain       bool // it has no collations of ICU, and the column raw has the default
 	queries       string
 }
 
-const unicodeOptions = "LOCALE_PROVIDER builtin BUILTIN_LOCALE 'C.UTF-8' LOCALE 'C'"
+const (
+	unicodeOptions = "LOCALE_PROVIDER builtin BUILTIN_LOCALE 'C.UTF-8' LOCALE 'C'"
+	icuOptions     = "LOCALE_PROVIDER icu ICU_LOCALE 'en-US' LOCALE 'C'"
+)
 
 var locales = []locale{
-	{
-		name: "en-US", options: "LOCALE_PROVIDER icu ICU_LOCALE 'en-US' LOCALE 'C'",
-		queries: orderQueries + equalityQueries + letterQueries,
-	},
+	{name: "en-US", options: icuOptions, queries: orderQueries + equalityQueries + letterQueries},
+	{name: "defaults", options: unicodeOptions, queries: settingQueries + encodingQueries},
 	{name: "C", options: "LOCALE 'C'", queries: letterQueries + "\nSELECT min(name), max(j ->> 'k') FROM t"},
 	{name: "glibc", options: "LOCALE 'C.utf8'", queries: letterQueries + "\nSELECT min(name) FROM t"},
 	{name: "Turkish", options: "LOCALE_PROVIDER icu ICU_LOCALE 'tr' LOCALE 'C'", queries: letterQueries},
-	{name: "bytes", options: "ENCODING SQL_ASCII LOCALE 'C'", queries: encodingQueries},
+	{name: "bytes", options: "ENCODING SQL_ASCII LOCALE 'C'", isPlain: true, queries: encodingQueries},
 	{name: "settings", options: unicodeOptions, queries: settingQueries, settings: []string{
 		"datestyle = German", "intervalstyle = sql_standard", "extra_float_digits = 0", "bytea_output = escape",
 		"timezone_abbreviations = 'Australia'", "array_nulls = off", "transform_null_equals = on",
@@ -210,50 +224,53 @@ const (
 // A specimen is a database with the objects of testdata/divergence.sql.
 type specimen struct {
 	t     *testing.T
+	url   string
 	user  *pgx.Conn
 	db    *database
 	views int
 }
 
-func check(t *testing.T, err error) {
+func noError(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-// newSpecimen returns a database whose columns have collations of their own, unless isPlain is set.
-func newSpecimen(t *testing.T, l locale, isPlain bool) *specimen {
+func newSpecimen(t *testing.T, l locale) *specimen {
 	schema, err := os.ReadFile("testdata/divergence.sql")
-	check(t, err)
+	noError(t, err)
 	url, text := pgserver.DatabaseWith(t, "TEMPLATE template0 "+l.options), ownCollations+string(schema)
-	if isPlain {
-		text = plainCollations + string(schema)
-		text = strings.Replace(text, `raw text COLLATE "C"`, "raw text", 1)
+	if l.isPlain {
+		text = plainCollations + strings.Replace(string(schema), `raw text COLLATE "C"`, "raw text", 1)
 	}
-	if strings.Contains(l.options, "SQL_ASCII") { // it has no ICU
-		text = plainCollations + string(schema)
-	}
-	statements := []string{text}
-	for _, s := range l.settings {
-		statements = append(statements, "ALTER DATABASE "+path.Base(url)+" SET "+s)
-	}
-	pgserver.SQL(t, url, statements...)
+	pgserver.SQL(t, url, text)
 
-	s := &specimen{t: t, db: &database{}}
+	s := &specimen{t: t, url: url}
+	s.db = &database{Conn: s.connectWith(l.settings...)}
 	s.user, err = pgx.Connect(t.Context(), url)
-	check(t, err)
-	s.db.Conn, err = postgres.Database{URL: url}.Connect(t.Context())
-	check(t, err)
-	t.Cleanup(func() { s.user.Close(context.Background()); s.db.close() })
+	noError(t, err)
+	t.Cleanup(func() { s.user.Close(context.Background()) })
 	return s
+}
+
+// connectWith gives the database some settings, and returns a new session of Flyball.
+func (s *specimen) connectWith(settings ...string) *pgx.Conn {
+	s.t.Helper()
+	for _, setting := range settings {
+		pgserver.SQL(s.t, s.url, "ALTER DATABASE "+path.Base(s.url)+" SET "+setting)
+	}
+	conn, err := postgres.Database{URL: s.url}.Connect(s.t.Context())
+	noError(s.t, err)
+	s.t.Cleanup(func() { conn.Close(context.Background()) })
+	return conn
 }
 
 // rows returns the user's answer to a view.
 func (s *specimen) rows(view string) (text string) {
 	s.t.Helper()
 	query := `SELECT coalesce(string_agg(v::text, ' ' ORDER BY v::text COLLATE "C"), '') FROM ` + view + " v"
-	check(s.t, s.user.QueryRow(s.t.Context(), query).Scan(&text))
+	noError(s.t, s.user.QueryRow(s.t.Context(), query).Scan(&text))
 	return text
 }
 
@@ -271,16 +288,23 @@ func (s *specimen) create(query string) string {
 func (s *specimen) declare(view string) *imports.Closure {
 	s.t.Helper()
 	var oid uint32
-	check(s.t, s.db.QueryRow(s.t.Context(), "SELECT $1::regclass::oid", view).Scan(&oid))
+	noError(s.t, s.db.QueryRow(s.t.Context(), "SELECT $1::regclass::oid", view).Scan(&oid))
 	c, err := imports.Declare(s.t.Context(), s.db.Conn, new(job).sourceOptions, oid)
-	check(s.t, err)
+	noError(s.t, err)
 	return c
+}
+
+func (s *specimen) compile(view string) *plan.Graph {
+	s.t.Helper()
+	g, err := compile(s.declare(view).Text + "SELECT * FROM " + view)
+	noError(s.t, err)
+	return g
 }
 
 func (s *specimen) divergences(view string) []divergence {
 	s.t.Helper()
 	all, err := s.db.findDivergences(s.t.Context(), s.declare(view), nil)
-	check(s.t, err)
+	noError(s.t, err)
 	return all
 }
 
@@ -288,7 +312,7 @@ func (s *specimen) divergences(view string) []divergence {
 // divergence if and only if it has other rows than in such a database.
 func TestDivergencesAreDifferences(t *testing.T) {
 	t.Parallel()
-	reference := newSpecimen(t, locale{options: unicodeOptions}, true)
+	reference := newSpecimen(t, locale{options: unicodeOptions, isPlain: true})
 	want := map[string]string{}
 	for _, l := range locales {
 		for _, query := range strings.Split(l.queries, "\n")[1:] {
@@ -300,19 +324,86 @@ func TestDivergencesAreDifferences(t *testing.T) {
 	for _, l := range locales {
 		t.Run(l.name, func(t *testing.T) {
 			t.Parallel()
-			s := newSpecimen(t, l, false)
+			s := newSpecimen(t, l)
 			for _, query := range strings.Split(l.queries, "\n")[1:] {
 				view := s.create(query)
 				got, found := s.rows(view), s.divergences(view)
 				if (got != want[query]) != (found != nil) {
 					t.Errorf("%s\nhas  %s\nfor  %s\nwith %v", query, got, want[query], found)
 				}
-				if os.Getenv("SHOW") != "" {
-					t.Log(query, found)
-				}
 			}
 		})
 	}
 }
 
-var _ = slices.Contains[[]int]
+func TestDivergenceNamesItsCause(t *testing.T) {
+	t.Parallel()
+	s := newSpecimen(t, locale{options: icuOptions, settings: []string{"datestyle = SQL"}})
+	for _, c := range []struct {
+		query, text string
+		isOrder     bool
+	}{
+		{"SELECT min(name) FROM t", "min depends on the database's collation (en-US)", true},
+		{"SELECT rank FROM ranked", "view ranked:2:5: ORDER BY depends on the database's collation", true},
+		{"SELECT sv < 'a' FROM t", "the operator < depends on the collation public.swedish", true},
+		{"SELECT email <= 'a' FROM t", "the operator <= depends on the collation public.nocase", false},
+		{"SELECT upper(name) FROM t", "upper depends on the database's collation", false},
+		{"SELECT at::text FROM t", "the cast to text depends on the setting DateStyle = 'SQL, MDY'", false},
+	} {
+		found := s.divergences(s.create(c.query))
+		if len(found) == 0 || !strings.Contains(found[0].Text, c.text) || found[0].IsOrder != c.isOrder {
+			t.Errorf("%s has %v, want %q and IsOrder %v", c.query, found, c.text, c.isOrder)
+		}
+	}
+}
+
+// The source warns of a column's collation, too, unless it is told that findDivergences does.
+func TestTrialSkipsCollations(t *testing.T) {
+	s := newSpecimen(t, locale{options: icuOptions})
+	t.Setenv(urlVariable, s.url)
+	g := s.compile(s.create("SELECT min(name) FROM t"))
+	for _, skips := range []bool{false, true} {
+		isWarned := false
+		for _, step := range g.Steps {
+			if source, ok := operator.As[operator.Checker](step.End()); ok && step.Source != nil {
+				noError(t, source.Check(t.Context(), operator.Trial{
+					Flow: g.Flow, Step: step.Name, SkipsCollations: skips,
+					Warn: func(text string) { isWarned = isWarned || strings.Contains(text, "collation") },
+				}))
+			}
+		}
+		if isWarned == skips {
+			t.Errorf("with SkipsCollations %v, a warning: %v", skips, isWarned)
+		}
+	}
+}
+
+func TestDateStyleChangesOnlyItsReaders(t *testing.T) {
+	t.Parallel()
+	s := newSpecimen(t, locale{options: unicodeOptions, isPlain: true})
+	reads := map[string]bool{
+		"SELECT max(due::date) FROM t":                                       true,
+		"SELECT max(due::daterange::text) FROM t":                            true,
+		"SELECT count(*) FROM t WHERE pg_input_is_valid(due, 'timestamp')":   true,
+		"SELECT max(d) FROM t, jsonb_to_record(j) r (d date)":                true,
+		"SELECT count(*) FROM t WHERE at > '03/04/2026'::text::date":         true,
+		"SELECT max(at::date), min(due::int) FROM t WHERE at > '2026-03-04'": false,
+	}
+	describe := func(view string) (script string, versions []int) {
+		for _, step := range s.compile(view).Steps {
+			versions = append(versions, step.Version)
+		}
+		return s.declare(view).Text, versions
+	}
+	before, after := s.db.Conn, s.connectWith("datestyle = 'ISO, DMY'")
+	for query, want := range reads {
+		view := s.create(query)
+		s.db.Conn = before
+		script, versions := describe(view)
+		s.db.Conn = after
+		newScript, newVersions := describe(view)
+		if (script != newScript) != want || slices.Equal(versions, newVersions) == want {
+			t.Errorf("%s has the versions %v and then %v, with\n%s", query, versions, newVersions, newScript)
+		}
+	}
+}

@@ -4,7 +4,8 @@ CREATE DOMAIN caseless AS text COLLATE nocase;
 CREATE DOMAIN label AS text;
 CREATE TABLE t (
   id int PRIMARY KEY, name text, raw text COLLATE "C", email text COLLATE nocase, sv text COLLATE swedish,
-  login citext, m mood, j jsonb, u uuid, at timestamptz, f float8, span interval, bytes bytea, due text
+  login citext, m mood, j jsonb, u uuid, at timestamptz, f float8, span interval, bytes bytea, due text,
+  copy text COLLATE swedish GENERATED ALWAYS AS (raw) VIRTUAL
 );
 INSERT INTO t SELECT id, name, name, email, name, name, m::mood, jsonb_build_object('k', name), md5(name)::uuid,
   '2026-03-04'::timestamptz + id * interval '40 days', id / 3.0, '1 day 2 hours', 'ab', due
