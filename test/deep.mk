@@ -51,7 +51,7 @@ about.sql-tables := Follow and keep tables of PostgreSQL that have no key, throu
 paths.sql-tables := dataflow/postgres dataflow/internal/changes cluster/cmd/flyball-sql/internal/connect
 deep/sql-tables:
 	$(WITH_SERVERS) $(PART) \
-		'go test -C cluster/cmd/flyball-sql $(SLOW) -run "Bag|Target|UpdatesKeepWorking" . ./internal/connect -long'
+		'go test -C cluster/cmd/flyball-sql $(SLOW) -run "Bag|Target|UpdatesKeepWorking|ChangedRows" . ./internal/connect -long'
 
 # Other builds and modules.
 

@@ -66,6 +66,12 @@ func (c *commit) transact(ctx context.Context, conn *pgx.Conn) error {
 			}
 			continue
 		}
+		if errors.Is(failure, apply.ErrChanged) {
+			if err := apply.Rollback(ctx, conn); err != nil {
+				return err
+			}
+			continue
+		}
 		isUnreplaced := errors.Is(failure, errUnreplaced)
 		if operator.IsPermanent(failure) || catalog.SQLState(failure) == "" && !isUnreplaced {
 			return failure

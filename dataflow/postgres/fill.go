@@ -76,12 +76,24 @@ func (c *commit) enterTable(ctx context.Context, conn *pgx.Conn, p *commitPart) 
 	if p.Plan != nil && (next.Phase == ledger.Listing || next.Phase == ledger.Sweeping) {
 		p.List = p.entry.Keys().Insert(next.Fill, c.checkpoint, p.Plan.StagedKeys())
 	}
+	if err := p.noteReplacement(ctx, conn, next); err != nil {
+		return false, err
+	}
 	p.IsFill = turn.Fill != (operator.Fill{})
 	p.advances = p.Plan != nil || p.IsFill
 	if !p.advances && status.Committed == 0 { // it has written nothing that a target could lack
 		return false, nil
 	}
 	return p.Plan != nil, c.record(ctx, conn, p, status, next)
+}
+
+// noteReplacement sets Replaces if the transaction that leads to a target has all rows of a fill, and sweeps.
+func (p *commitPart) noteReplacement(ctx context.Context, conn *pgx.Conn, next ledger.Target) error {
+	if p.Plan == nil || !p.Plan.Layout.IsDerived || next.Phase != ledger.Sweeping {
+		return nil
+	}
+	query := "SELECT NOT EXISTS (" + p.entry.Keys().Select(next.Fill) + ")"
+	return conn.QueryRow(ctx, query, pgx.QueryExecModeExec).Scan(&p.Replaces)
 }
 
 // record enters a target into the ledger, unless that has it.

@@ -130,8 +130,8 @@ func (s *sink) planTable(ctx context.Context, conn *pgx.Conn) (*apply.Encoder, *
 	if err != nil {
 		return nil, nil, err
 	}
-	if l := &encoder.Layout; s.key != nil {
-		l.HasNulls, l.IsDerived, l.IsBag = s.dynamic.HasNullableKey(), s.dynamic.IsKeyDerived, s.dynamic.IsBag
+	if s.key != nil {
+		encoder.Describe(&s.dynamic)
 	}
 	plan, err := apply.NewPlan(ctx, conn, encoder.Layout, 0)
 	if err != nil {

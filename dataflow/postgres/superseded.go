@@ -42,6 +42,9 @@ func (c *commit) enterSuperseded(ctx context.Context, conn *pgx.Conn, p *commitP
 	}
 	turn.Fill.IsLast, p.IsFill = true, true
 	next := p.status.After(turn)
+	if err := p.noteReplacement(ctx, conn, next); err != nil {
+		return false, err
+	}
 	p.List = p.entry.Keys().Insert(next.Fill, c.checkpoint, p.Plan.StagedKeys())
 	// If a refused row were dropped, the sweep would delete the old row of its key.
 	p.Refuse = func(string, string, error) error { return errUnreplaced }

@@ -31,10 +31,22 @@ type Table struct {
 	Copies func(row string) int64
 	// IsKeyDerived says that the key of a sink, or its lack, follows from the query.
 	IsKeyDerived bool
+	// Identity is for a bag, and for a derived key that changes while its row stays. Otherwise it is nil.
+	Identity *Identity
 	// CreatesTable and CreatesIndex allow a sink to create a missing table or index.
 	CreatesTable, CreatesIndex bool
 	// KeysChange says that a source reads the table again if the change of a key leaves out a value.
 	KeysChange bool
+}
+
+// An Identity helps a sink to recognize a row that has changed, so that it can update it. Checkpoints store it as JSON.
+type Identity struct {
+	// Fixed has the indexes of the columns that stay as long as their row does, unless they become or cease to be NULL.
+	Fixed []int
+	// IsComplete says that rows which agree in these columns are the same row.
+	IsComplete bool
+	// Measures has the indexes of the columns that come from aggregates and window functions. They change most often.
+	Measures []int
 }
 
 // HasNullableKey reports whether the key of a sink may have a NULL.

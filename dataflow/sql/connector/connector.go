@@ -60,6 +60,8 @@ type Table struct {
 	// IsBag says that the rows of a sink update without a key. Its input then has each distinct row once, followed by
 	// the number of its copies as a bigint.
 	IsBag bool
+	// Identity tells a sink which row has changed into which, if its derived key does not. It may be nil.
+	Identity *dynamic.Identity
 	// Options has the options of WITH. An unread option is an error.
 	Options *Options
 	// Zone is the time zone of the script.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/dynamic"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/encode"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
@@ -30,6 +31,9 @@ type Layout struct {
 	IsDerived bool `json:",omitempty"` // the key needs no unique index
 	// IsBag says that the key is the whole row. Each record ends with the numbers of its copies before and after.
 	IsBag bool `json:",omitempty"`
+	// Identity is that of the query, with indexes of Columns. It is nil if the key is the identity, and in the layouts of
+	// earlier releases.
+	Identity *dynamic.Identity `json:",omitempty"`
 }
 
 // An Encoder makes the records for a table.
@@ -43,7 +47,7 @@ type Encoder struct {
 // NewEncoder matches the type of rows with a table. Key is nil if rows are appended. Dynamic rows have fields in
 // place of a type.
 func NewEncoder(
-	ctx context.Context, conn *pgx.Conn, t *schema.Table, key *schema.Key, row reflect.Type, dynamic ...schema.Field,
+	ctx context.Context, conn *pgx.Conn, t *schema.Table, key *schema.Key, row reflect.Type, fields ...schema.Field,
 ) (*Encoder, error) {
 	e := &Encoder{Layout: Layout{Table: t.SQL}}
 	if key != nil {
@@ -55,7 +59,7 @@ func NewEncoder(
 			return nil, err
 		}
 	}
-	cells, err := e.rowCells(t, row, dynamic)
+	cells, err := e.rowCells(t, row, fields)
 	if err != nil {
 		return nil, operator.Permanent(err)
 	}
@@ -75,6 +79,30 @@ func NewEncoder(
 		e.Layout.Columns = append(e.Layout.Columns, c.Column.Name)
 	}
 	return e, nil
+}
+
+// Describe completes the layout for the rows of a script that have a key or are a bag.
+func (e *Encoder) Describe(t *dynamic.Table) {
+	l := &e.Layout
+	l.HasNulls, l.IsDerived, l.IsBag = t.HasNullableKey(), t.IsKeyDerived, t.IsBag
+	if t.Identity == nil {
+		return
+	}
+	order := slices.Clone(t.Key) // of the columns in a record
+	for i := range t.Columns {
+		if !slices.Contains(t.Key, i) {
+			order = append(order, i)
+		}
+	}
+	inRecord := func(columns []int) (all []int) {
+		for _, i := range columns {
+			all = append(all, slices.Index(order, i))
+		}
+		return all
+	}
+	id := *t.Identity
+	id.Fixed, id.Measures = inRecord(id.Fixed), inRecord(id.Measures)
+	l.Identity = &id
 }
 
 func (e *Encoder) keyIndex(c schema.Column) int {

@@ -23,6 +23,7 @@ type halver struct {
 	*Transaction
 	postponed map[rowID]change
 	bytes     int // of all changes that have been postponed
+	hasMoved  map[*Plan]bool
 }
 
 // maxPostponed limits halver.bytes. Further records are written or refused in their turn.
@@ -68,6 +69,11 @@ func (h *halver) write(ctx context.Context, writes []Write) error {
 		if err := h.try(ctx, &w); err != nil { // no record is to blame
 			return err
 		}
+		if w.Plan.recognizer != nil {
+			if err := h.moveAll(ctx, &w); err != nil {
+				return err
+			}
+		}
 		for _, piece := range w.Pieces {
 			records, err := piece.Load(ctx)
 			if err != nil {
@@ -82,7 +88,15 @@ func (h *halver) write(ctx context.Context, writes []Write) error {
 			}
 		}
 	}
-	return h.writePostponed(ctx)
+	if err := h.writePostponed(ctx); err != nil {
+		return err
+	}
+	for _, w := range writes {
+		if err := h.execAndConfirm(ctx, w.Plan, ""); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // halve writes, postpones or refuses each of some changes of one table, in order.
@@ -116,8 +130,11 @@ func (h *halver) halve(ctx context.Context, changes []change) error {
 // upsert a unique or an exclusion constraint.
 func (c change) isConflict() bool {
 	e, _ := errors.AsType[*pgconn.PgError](c.refusal)
-	return e.Code == "23503" || c.Plan.keys > 0 && (e.Code == "23505" || e.Code == "23P01")
+	return e.Code == "23503" || c.Plan.keys > 0 && isDuplicate(e)
 }
+
+// isDuplicate reports whether an error is that of a unique or an exclusion constraint.
+func isDuplicate(e *pgconn.PgError) bool { return e.Code == "23505" || e.Code == "23P01" }
 
 // writePostponed tries the postponed changes until no more succeed, and refuses the rest.
 func (h *halver) writePostponed(ctx context.Context) error {
@@ -158,6 +175,9 @@ func (h *halver) try(ctx context.Context, w *Write, changes ...change) error {
 	staged := p.staged
 	if p.keys > 0 {
 		finish = []string{w.List, p.mark, p.recall, h.deletions(p), h.upserts(p), p.remember, p.emptyStage()}
+	}
+	if p.Layout.IsBag && h.hasMoved[p] { // the differences have the moves in them, so the copies must be counted
+		finish = slices.Insert(finish, 0, "UPDATE "+p.stage+" SET had = 0")
 	}
 	err := h.copy(ctx, p)
 	if err == nil {

@@ -128,9 +128,9 @@ func (p *Plan) planHashedChanges(slot int) {
 	p.planStage(slot)
 	last := fmt.Sprintf("(SELECT DISTINCT ON (%s) * FROM %s ORDER BY %[1]s, n DESC)", p.identityOf(p.stagedKeyIn("")),
 		p.stage)
-	p.delete = p.deleteSome(last, "OFFSET (NOT s.deletes)::int")
+	p.last, p.delete = last, p.deleteSome(last, "OFFSET (NOT s.deletes)::int")
 	p.upsert = fmt.Sprintf("WITH s AS (SELECT * FROM %s s LEFT JOIN LATERAL (%s LIMIT 1) f ON true WHERE NOT deletes)",
-		last, p.places()) + p.withUpdate(p.updated(), atPlace) + p.insertFrom("s") + " WHERE place IS NULL"
+		last, p.places()) + p.withUpdate(atPlace) + p.insertFrom("s") + " WHERE place IS NULL"
 }
 
 // lastCounts has the last change of each row of a bag. Its column added is NULL if the copies must be counted.
@@ -141,11 +141,18 @@ const lastCounts = `(SELECT * FROM (
 
 func (p *Plan) planBagChanges(slot int) {
 	p.planStage(slot, "0::bigint AS had", "0::bigint AS copies")
-	last := fmt.Sprintf(lastCounts, p.stage, p.identityOf(p.stagedKeyIn("")))
-	p.delete = p.deleteSome(last,
-		"OFFSET CASE WHEN s.added IS NULL THEN s.copies END LIMIT CASE WHEN s.added > 0 THEN 0 ELSE -s.added END")
-	missing := "coalesce(added, copies - (SELECT count(*) FROM (" + p.places() + ") f))"
-	p.upsert = p.insertFrom(last) + " s, generate_series(1, " + missing + ") WHERE NOT deletes"
+	p.last = fmt.Sprintf(lastCounts, p.stage, p.identityOf(p.stagedKeyIn("")))
+	p.delete = p.deleteSome(p.last, surplusCopies)
+	p.upsert = p.insertFrom(p.last) + " s, generate_series(1, " + p.missingCopies() + ") WHERE NOT deletes"
+}
+
+// surplusCopies selects the rows of a bag that the change s deletes, among those with its key.
+const surplusCopies = "OFFSET CASE WHEN s.added IS NULL THEN s.copies END " +
+	"LIMIT CASE WHEN s.added > 0 THEN 0 ELSE -s.added END"
+
+// missingCopies returns the number of rows that the change s inserts into a bag.
+func (p *Plan) missingCopies() string {
+	return "coalesce(added, copies - (SELECT count(*) FROM (" + p.places() + ") f))"
 }
 
 // byIndex keeps the statements for hashed keys from scanning the table for each change, as they would if its statistics

@@ -67,28 +67,30 @@ func (x *Transaction) upserts(p *Plan) string {
 	return p.byIndex(all)
 }
 
-// upsertWithNulls returns the statement for the upserts of the plan's pattern. Updated lists columns.
-func (p *Plan) upsertWithNulls(changes string, updated []int) string {
+// upsertWithNulls returns the statement for the upserts of the plan's pattern.
+func (p *Plan) upsertWithNulls(changes string) string {
 	var pattern []string
 	for i := range p.key {
 		pattern = append(pattern, fmt.Sprintf("num_nulls(c%d) = %d", i, p.nulls>>i&1))
 	}
 	with := fmt.Sprintf("WITH s AS (SELECT * FROM %s l WHERE NOT deletes AND %s)",
 		changes, strings.Join(pattern, " AND "))
-	return with + p.withUpdate(updated, p.hasKey("s")) + p.insertFrom("s") +
+	return with + p.withUpdate(p.hasKey("s")) + p.insertFrom("s") +
 		fmt.Sprintf(" WHERE NOT EXISTS (SELECT FROM %s t WHERE %s)", p.Table.SQL, p.hasKey("s"))
 }
 
 // withUpdate returns a further query of WITH, which copies columns from the changes s to the rows t that match.
-func (p *Plan) withUpdate(columns []int, match string) string {
-	var set []string
-	for _, i := range columns {
-		set = append(set, fmt.Sprintf("%s = s.c%d", p.columns[i].SQL, i))
+func (p *Plan) withUpdate(match string) string {
+	var set, values []string
+	for _, i := range p.updated() {
+		value := fmt.Sprint("s.c", i)
+		set, values = append(set, p.columns[i].SQL+" = "+value), append(values, value)
 	}
 	if set == nil {
 		return " "
 	}
-	return fmt.Sprintf(", u AS (UPDATE %s t SET %s FROM s WHERE %s) ", p.Table.SQL, strings.Join(set, ", "), match)
+	return fmt.Sprintf(", u AS (UPDATE %s t SET %s FROM s WHERE %s) ", p.Table.SQL, strings.Join(set, ", "),
+		match+p.ifDifferent(" AND ", values))
 }
 
 // insertFrom returns the statement that inserts staged rows.

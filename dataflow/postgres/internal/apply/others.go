@@ -68,6 +68,7 @@ func (p *Plan) FindOthers(ctx context.Context, conn *pgx.Conn, pieces string) (*
 	}
 	o := &Others{Plan: *p, conn: conn}
 	o.Plan.coarseKey = coarseKey{} // the keys are the table's own
+	o.Plan.recognizer = nil
 	o.Plan.planChanges(sweepSlot)
 	o.query, o.Plan.isParent = "SELECT true, "+p.stagedKey()+strings.Repeat(", NULL", len(p.columns)-p.keys), false
 	if p.Layout.IsBag {

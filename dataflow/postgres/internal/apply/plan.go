@@ -31,8 +31,12 @@ type Plan struct {
 	hashings []hashing // of the key's columns; nil unless it is hashed
 	index    hashIndex
 
+	recognizer *recognizer // nil if no row moves
+	version    string      // of the table, if the plan is cached
+
 	copy                          string
 	stage, create, delete, upsert string // empty if rows are appended
+	last                          string // a query for the last change of each row in the stage
 	coarseKey                            // empty unless the table may merge keys of the flow
 
 	hasStage bool // a transaction has run create
@@ -73,6 +77,9 @@ func newPlan(ctx context.Context, conn *pgx.Conn, l Layout, slot int) (*Plan, er
 	if l.IsDerived {
 		if err = t.CheckUnique(ctx, conn, p.columns[:p.keys], true); l.IsBag || operator.IsPermanent(err) {
 			err = p.describeHashes(ctx, conn)
+		}
+		if err == nil {
+			err = p.describeRecognizer(ctx, conn)
 		}
 		if err != nil {
 			return nil, err
@@ -157,17 +164,19 @@ func (p *Plan) emptyStage() string {
 
 // planUpsert plans the upserts among the changes of a query, which has one for each row.
 func (p *Plan) planUpsert(changes string) {
+	p.last = changes
 	if p.nulls != 0 {
-		p.upsert = p.upsertWithNulls(changes, p.updated())
+		p.upsert = p.upsertWithNulls(changes)
 		return
 	}
-	var set []string
+	var set, values []string
 	for _, i := range p.updated() {
-		set = append(set, fmt.Sprintf("%s = excluded.%[1]s", p.columns[i].SQL))
+		value := "excluded." + p.columns[i].SQL
+		set, values = append(set, p.columns[i].SQL+" = "+value), append(values, value)
 	}
 	onConflict := "NOTHING"
 	if len(set) > 0 {
-		onConflict = "UPDATE SET " + strings.Join(set, ", ")
+		onConflict = "UPDATE SET " + strings.Join(set, ", ") + p.ifDifferent(" WHERE ", values)
 	}
 	p.upsert = p.insertFrom(changes) + fmt.Sprintf(" s WHERE NOT deletes AND num_nulls(%s) = 0 ORDER BY %[1]s "+
 		"ON CONFLICT (%s) DO %s", p.stagedKey(), schema.List(p.columns[:p.keys]), onConflict)
@@ -182,6 +191,21 @@ func (p *Plan) updated() (all []int) {
 		}
 	}
 	return all
+}
+
+// ifDifferent returns the condition that values differ from the updated columns of the row t, after a keyword. It is
+// for a derived key, whose upserts leave a row alone that has moved already, or that a fill does not change.
+func (p *Plan) ifDifferent(keyword string, values []string) string {
+	if !p.Layout.IsDerived {
+		return ""
+	}
+	var stored, given []string
+	for j, i := range p.updated() { // coalesce gives the type below a domain
+		stored = append(stored, "coalesce(t."+p.columns[i].SQL+", NULL)")
+		given = append(given, "coalesce("+values[j]+", NULL)")
+	}
+	return fmt.Sprintf("%spg_catalog.record_image_ne(ROW(%s), ROW(%s))", keyword, strings.Join(stored, ", "),
+		strings.Join(given, ", "))
 }
 
 // stagedKey returns the columns of the key in the stage.

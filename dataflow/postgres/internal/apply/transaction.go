@@ -28,6 +28,8 @@ type Write struct {
 	List string
 	// IsFill says that the table may have rows which the sink has not written.
 	IsFill bool
+	// Replaces says that the transaction goes on to delete all rows whose keys the write lacks.
+	Replaces bool
 	// Refuse gets a record that the server refuses, as text. ID is the same in each transaction. Its error ends the
 	// transaction.
 	Refuse func(id, record string, err error) error
@@ -66,12 +68,25 @@ type Transaction struct {
 	Conn *pgx.Conn
 	Care Care
 
-	queued  []string // statements that are sent with the next one
-	lines   []byte   // for the next COPY
-	number  int64    // of the last change
-	deletes bool     // one of the changes since it was reset is a deletion
+	queued []string // statements that are sent with the next one
+	lines  []byte   // for the next COPY
+	number int64    // of the last change
+	tally  tally    // of the changes since it was reset
 
 	variants map[*Plan][]*Plan // for the patterns of NULLs so far
+}
+
+// A tally counts changes.
+type tally struct{ deletions, upserts int }
+
+// mayDelete reports whether a write with these changes may delete rows. An upsert, too, may leave fewer copies of one.
+func (t tally) mayDelete(w Write) bool {
+	return t.deletions > 0 || w.Plan.Layout.IsBag || w.Plan.isHashed() && w.IsFill
+}
+
+// mayMove reports whether a write with these changes may have an old row for a new one.
+func (t tally) mayMove(w Write) bool {
+	return w.Plan.recognizer != nil && t.upserts > 0 && (t.deletions+t.upserts > 1 || w.Replaces)
 }
 
 // Write writes the records of all tables, and checks all constraints. The error of a deferred one may come from the
@@ -84,7 +99,7 @@ func (x *Transaction) Write(ctx context.Context, writes []Write) error {
 	}
 	x.queue(constraints)
 
-	write := (&halver{Transaction: x, postponed: map[rowID]change{}}).write
+	write := (&halver{Transaction: x, postponed: map[rowID]change{}, hasMoved: map[*Plan]bool{}}).write
 	if x.Care == Bulk {
 		write = x.writeInBulk
 	}
@@ -132,48 +147,90 @@ func (x *Transaction) exec(ctx context.Context, statements ...string) (err error
 	return err
 }
 
+// query runs statements, and passes the rows of those that have any to f, as text. It must not keep them.
+func (x *Transaction) query(ctx context.Context, statements string, f func(row [][]byte)) error {
+	results := x.Conn.PgConn().Exec(ctx, x.afterQueued(statements))
+	for results.NextResult() {
+		for rows := results.ResultReader(); rows.NextRow(); {
+			f(rows.Values())
+		}
+	}
+	return results.Close()
+}
+
 func (x *Transaction) writeInBulk(ctx context.Context, writes []Write) error {
-	var parents []*Plan // with deletions
-	for _, w := range slices.Backward(writes) {
+	tallies := make([]tally, len(writes))
+	for i, w := range slices.Backward(writes) {
 		if w.Plan.keys == 0 {
 			continue
 		}
-		// An upsert, too, may leave fewer copies of a row.
-		x.deletes = w.Plan.Layout.IsBag || w.Plan.isHashed() && w.IsFill
-		if !w.Plan.hasStage { // each CREATE would fire event triggers, and may be logged
-			x.queue(w.Plan.create)
-			w.Plan.hasStage = true
-		}
-		err := x.copyPieces(ctx, w)
-		if err == nil {
-			err = x.exec(ctx, w.Plan.mark)
-		}
-		if x.deletes && w.Plan.isParent {
-			parents = append(parents, w.Plan)
-		} else if err == nil && x.deletes {
-			err = x.exec(ctx, x.deletions(w.Plan))
+		err := x.stage(ctx, w)
+		if tallies[i] = x.tally; err == nil && !w.Plan.isParent && !x.tally.mayMove(w) {
+			err = x.delete(ctx, w, x.tally)
 		}
 		if err != nil {
 			return fmt.Errorf("table %s: %w", w.Plan.Table.SQL, err)
 		}
 	}
-	for _, w := range writes {
-		err := x.exec(ctx, x.upserts(w.Plan))
-		if w.Plan.keys == 0 {
-			err = x.copyPieces(ctx, w)
-		} else if err == nil {
-			err = x.exec(ctx, w.List)
-		}
-		if err != nil {
+	for i, w := range writes {
+		if err := x.insert(ctx, w, tallies[i]); err != nil {
 			return fmt.Errorf("table %s: %w", w.Plan.Table.SQL, err)
 		}
 	}
-	for _, p := range parents {
-		if err := x.exec(ctx, x.deletions(p)); err != nil {
-			return fmt.Errorf("table %s: %w", p.Table.SQL, err)
+	for i, w := range slices.Backward(writes) {
+		if !w.Plan.isParent {
+			continue
+		}
+		if err := x.delete(ctx, w, tallies[i]); err != nil {
+			return fmt.Errorf("table %s: %w", w.Plan.Table.SQL, err)
 		}
 	}
 	return nil
+}
+
+// stage copies the changes of a write to its stage, and tallies them.
+func (x *Transaction) stage(ctx context.Context, w Write) error {
+	x.tally = tally{}
+	if !w.Plan.hasStage { // each CREATE would fire event triggers, and may be logged
+		x.queue(w.Plan.create)
+		w.Plan.hasStage = true
+	}
+	if err := x.copyPieces(ctx, w); err != nil {
+		return err
+	}
+	return x.exec(ctx, w.Plan.mark)
+}
+
+// delete runs the deletions of a staged write.
+func (x *Transaction) delete(ctx context.Context, w Write, t tally) error {
+	switch {
+	case !t.mayDelete(w):
+		return nil
+	case t.upserts == 0:
+		return x.exec(ctx, x.deletions(w.Plan))
+	}
+	return x.execAndConfirm(ctx, w.Plan, x.deletions(w.Plan))
+}
+
+// insert appends the rows of a write, or runs its moves and upserts. A move may refer to a new row of an earlier table,
+// so it comes this late, and the deletions wait for it.
+func (x *Transaction) insert(ctx context.Context, w Write, t tally) error {
+	if w.Plan.keys == 0 {
+		return x.copyPieces(ctx, w)
+	}
+	if t.mayMove(w) {
+		err := x.move(ctx, w)
+		if err == nil && !w.Plan.isParent {
+			err = x.delete(ctx, w, t)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err := x.exec(ctx, x.upserts(w.Plan)); err != nil {
+		return err
+	}
+	return x.exec(ctx, w.List)
 }
 
 func (x *Transaction) copyPieces(ctx context.Context, w Write) error {
@@ -199,7 +256,11 @@ func (x *Transaction) add(p *Plan, record []byte) {
 		x.number++
 		p.staged += len(record) + rowOverhead
 		x.lines = append(strconv.AppendInt(x.lines, x.number, 10), '\t')
-		x.deletes = x.deletes || record[0] == deletion
+		if record[0] == deletion {
+			x.tally.deletions++
+		} else {
+			x.tally.upserts++
+		}
 	}
 	if p.hasNullPatterns() {
 		x.noteNulls(p, record)

@@ -134,7 +134,7 @@ func Cells(t *connector.Table) dynamic.Table {
 			}
 			return cells
 		},
-		IsBag: t.IsBag, IsKeyDerived: t.IsKeyDerived,
+		IsBag: t.IsBag, IsKeyDerived: t.IsKeyDerived, Identity: t.Identity,
 		Copies: func(r string) int64 {
 			if r == "" {
 				return 0

@@ -76,6 +76,9 @@ func deriveKey(t *rel.Sink, in stream) {
 	if t.Use == rel.Kept || isKeeper && in.updates || hasBags && t.Options.Text("others") != "" {
 		t.Key, _ = rel.KeyOf(t.Query)
 		t.IsKeyDerived, t.IsBag = true, t.Key == nil && hasBags
+		if hasBags {
+			t.Identity = rel.IdentityOf(t.Query, t.Key)
+		}
 	}
 }
 

@@ -35,13 +35,14 @@ func (s site) sql(statements string) string {
 // awaitResults waits until each table has the text of its query's rows.
 func (s site) awaitResults(queries map[string]string) {
 	s.Helper()
-	var differences []string
+	var missing, differences []string
 	for table, query := range queries {
-		s.await(func() string { return s.sql("SELECT to_regclass($$" + table + "$$) IS NOT NULL") }, "t")
+		missing = append(missing, fmt.Sprintf("SELECT $$%s$$ WHERE to_regclass($$%[1]s$$) IS NULL;", table))
 		differences = append(differences, fmt.Sprintf(`SELECT $$%s$$, left(r, 80), sum(n) FROM (
 			SELECT t::text, 1 FROM %[1]s t UNION ALL SELECT q::text, -1 FROM (%s) q) x (r, n)
 			GROUP BY r HAVING sum(n) <> 0;`, table, query))
 	}
+	s.await(func() string { return s.sql(strings.Join(missing, "")) })
 	s.await(func() string { return s.sql(strings.Join(differences, "")) })
 }
 
