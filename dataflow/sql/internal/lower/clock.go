@@ -168,8 +168,9 @@ func (f *Flow) extend(in stream, n *rel.Node) stream {
 	}
 	s.unbounded(in.grows, "each row of %[1]s for ever, because it depends on the clock; read recent(%[1]s, interval)")
 	if d.IsContinuous && len(columns) > 0 { // rows without columns are stored as one
-		s.g.Warn("", s.name+" computes its rows again at each commit, because a value moves with now(); compare it "+
-			"with a column of one table, or use current_date or date_trunc('minute', now())")
+		s.g.Warn("", s.name+" computes its rows again at each commit and may rewrite all, because a value moves with "+
+			"now(); compare it with a column of one table, use current_date or date_trunc('minute', now()), or "+
+			"compute it when you read")
 	}
 	rows, clock := s.keyed(in, "in", whole(columns), nil), s.keyed(f.readClock(), "time", nil, nil)
 	out := s.output(d.Add(rows, s.name, clock, s.stores(true)))

@@ -76,6 +76,11 @@ func (f *Flow) join(n *rel.Node, left, right stream) stream {
 		out = s.output(d.Within(l, s.name, r, from, to, s.timed()))
 	} else {
 		s.warnOfJoin(n, left, right, keys[0] != nil)
+		for i, in := range []stream{left, right} {
+			if in.updates {
+				s.warnOfSharedValue(n, on, i, d.Columns[i])
+			}
+		}
 		s.isTimed = false
 		if n.Join == rel.Mark {
 			s.grows = left.grows

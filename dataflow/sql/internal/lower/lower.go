@@ -39,6 +39,7 @@ type Flow struct {
 	roles   map[string]int // steps so far, by name without number
 	owner   string         // the table or view that is being lowered
 	clock   stream         // see readClock
+	reaches rel.Reaches    // in all sinks so far
 	lastID  expr.ID        // negative, unlike those of queries
 }
 
@@ -47,6 +48,7 @@ func New(g *dataflow.Graph, c *bind.Catalog) *Flow {
 	f := &Flow{
 		g: g, builder: process.BuilderOf(g), catalog: c,
 		sources: map[*rel.Source]connector.Source{}, views: map[*rel.View]stream{}, roles: map[string]int{},
+		reaches: rel.Reaches{},
 	}
 	c.IsFormer = f.isFormer
 	return f
@@ -63,6 +65,9 @@ func (f *Flow) Write(sinks ...*rel.Sink) {
 	}
 	for _, s := range sinks {
 		s.Query = planner.Optimize(s.Query)
+	}
+	for _, s := range sinks {
+		f.reaches.Add(s.Query)
 	}
 	for _, s := range sinks {
 		f.owner, s.Query = s.Step, f.hoistQuery(s.Query)

@@ -97,10 +97,7 @@ func (f *Flow) partition(run []*rel.Node, in stream, needed rel.Columns) (stream
 	d := &steps.Partition{Query: s.query, Order: n.Order, Peers: peers, Aggregates: steps.NewAggregates(n.Calls, true)}
 	s.unbounded(in.grows, "each row of %[1]s for ever; order by event time with a frame that ends at the current row, "+
 		"or read recent(%[1]s, interval)")
-	if len(n.Exprs) == 0 {
-		s.g.Warn("", s.name+" computes its window over all rows whenever one changes; if they are many, add "+
-			"PARTITION BY, or limit the rank with a condition such as WHERE rank <= 10")
-	}
+	s.warnOfWindow(n)
 	values := slices.Concat(rel.Sorted(n.Order), d.Aggregates.Inputs, columns)
 	out := s.output(d.Add(s.keyed(in, "in", n.Exprs, values), s.name, s.stores(true)))
 	out.pass(in, columns)

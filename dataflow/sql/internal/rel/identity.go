@@ -195,7 +195,10 @@ func (t *tracer) group(r *roles, n *Node) {
 		f.identity = to
 		return f.isKey(from)
 	}
-	r.give(n.New[len(keys):], role{isMeasure: true})
+	isLookup := slices.ContainsFunc(n.Calls, func(c *Call) bool { return c.IsOnly })
+	for i, c := range n.Calls {
+		r.columns[n.New[len(keys)+i].Column] = role{isMeasure: !isLookup || in.roleOfAll(c.Args).isMeasure}
+	}
 	var kept []int
 	for i := len(keys) - 1; i >= 0; i-- {
 		others := slices.Clone(keys[:i])
