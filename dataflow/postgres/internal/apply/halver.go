@@ -67,7 +67,7 @@ func (h *halver) write(ctx context.Context, writes []Write) error {
 			return err
 		}
 		if err := h.try(ctx, &w); err != nil { // no record is to blame
-			return err
+			return w.Plan.blame(err)
 		}
 		if w.Plan.recognizer != nil {
 			if err := h.moveAll(ctx, &w); err != nil {
@@ -203,5 +203,5 @@ func explain(p *Plan, refusal error) error {
 	if e.Code == "23505" && p.keys > 0 {
 		remedy = "; if rows exchange such values, make the constraint DEFERRABLE"
 	}
-	return fmt.Errorf("table %s: %w (SQLSTATE %s)%s", p.Table.SQL, cause, e.Code, remedy)
+	return p.blame(fmt.Errorf("%w (SQLSTATE %s)%s", cause, e.Code, remedy))
 }

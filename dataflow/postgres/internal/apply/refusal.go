@@ -2,6 +2,7 @@ package apply
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -18,6 +19,22 @@ var (
 	// refuse all records.
 	defects = []string{"42501", "42P01", "42703", "42883", "42704", "42702", "42804", "2F005", "3F"}
 )
+
+// A tableError is an error in writing one table. The command keep goes on with the others.
+type tableError struct {
+	error
+	oid uint32
+}
+
+func (e tableError) Unwrap() error { return e.error }
+
+// TableOID returns the OID of the table.
+func (e tableError) TableOID() uint32 { return e.oid }
+
+// blame attributes an error to the plan's table.
+func (p *Plan) blame(err error) error {
+	return tableError{fmt.Errorf("table %s: %w", p.Table.SQL, err), p.Table.OID}
+}
 
 // IsRefusal reports whether an error may be caused by the values of a record. Types of extensions and triggers use any
 // code for that, so it is known only when the same statements succeed without records.

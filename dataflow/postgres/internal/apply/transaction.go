@@ -11,7 +11,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"slices"
 	"strconv"
@@ -109,7 +108,7 @@ func (x *Transaction) Write(ctx context.Context, writes []Write) error {
 	x.queue(immediate)
 	for _, w := range writes {
 		if err := x.reportMerges(ctx, w); err != nil {
-			return fmt.Errorf("table %s: %w", w.Plan.Table.SQL, err)
+			return w.Plan.blame(err)
 		}
 		if w.Plan.keys > 0 {
 			x.queue(w.Plan.emptyStage())
@@ -169,12 +168,12 @@ func (x *Transaction) writeInBulk(ctx context.Context, writes []Write) error {
 			err = x.delete(ctx, w, x.tally)
 		}
 		if err != nil {
-			return fmt.Errorf("table %s: %w", w.Plan.Table.SQL, err)
+			return w.Plan.blame(err)
 		}
 	}
 	for i, w := range writes {
 		if err := x.insert(ctx, w, tallies[i]); err != nil {
-			return fmt.Errorf("table %s: %w", w.Plan.Table.SQL, err)
+			return w.Plan.blame(err)
 		}
 	}
 	for i, w := range slices.Backward(writes) {
@@ -182,7 +181,7 @@ func (x *Transaction) writeInBulk(ctx context.Context, writes []Write) error {
 			continue
 		}
 		if err := x.delete(ctx, w, tallies[i]); err != nil {
-			return fmt.Errorf("table %s: %w", w.Plan.Table.SQL, err)
+			return w.Plan.blame(err)
 		}
 	}
 	return nil

@@ -56,7 +56,7 @@ type Closure struct {
 	Views     []View
 	Functions []Function
 
-	// Names has the names of the tables and views in the script, by their OIDs.
+	// Names has the names of the tables and views in the script, by their OIDs. The query of an input has 0.
 	Names map[uint32]outline.Name
 	// Collations has the collations that Text leaves out, other than those of stored columns: those of the domains that
 	// definitions name, and of the generated columns that it computes.

@@ -40,6 +40,7 @@ func (d *database) declareInput(ctx context.Context, in Input) error {
 func (d *database) declareQuery(ctx context.Context, in Input) error {
 	r := &relation{relationEntry: relationEntry{Object: in.Object, Kind: 'v'}}
 	r.local, r.options = d.nameAndOptions(r.Object)
+	d.reached.Names[0] = r.local
 	var v viewEntry
 	err := d.briefly(ctx, func() error {
 		const setPath = "SELECT set_config('search_path', $1, true)"

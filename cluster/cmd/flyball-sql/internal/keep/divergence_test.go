@@ -289,7 +289,8 @@ func (s *specimen) declare(view string) *imports.Closure {
 	s.t.Helper()
 	var oid uint32
 	noError(s.t, s.db.QueryRow(s.t.Context(), "SELECT $1::regclass::oid", view).Scan(&oid))
-	c, err := imports.Declare(s.t.Context(), s.db.Conn, new(job).sourceOptions, oid)
+	c, err := imports.Declare(s.t.Context(), s.db.Conn, new(job).sourceOptions, "",
+		imports.Input{Object: imports.Object{OID: oid}})
 	noError(s.t, err)
 	return c
 }
