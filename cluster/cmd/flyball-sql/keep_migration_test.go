@@ -21,8 +21,9 @@ func TestKeepSuspendsOneView(t *testing.T) {
 	long.Only(t)
 	for _, c := range []struct{ name, migration, write, problem, remedy string }{
 		{
-			"type", "DROP VIEW counts; ALTER TABLE stock ALTER n TYPE numeric; UPDATE stock SET n = 1.5;" + countSQL,
-			"UPDATE stock SET n = 2.5", "DROP TABLE public.counts_live", "DROP TABLE public.counts_live",
+			"type", "CREATE VIEW mine AS TABLE counts_live; DROP VIEW counts; ALTER TABLE stock ALTER n TYPE numeric;" +
+				"UPDATE stock SET n = 1.5;" + countSQL,
+			"UPDATE stock SET n = 2.5", "DROP VIEW public.mine", "DROP VIEW public.mine",
 		},
 		{
 			"column", "DROP VIEW counts; ALTER TABLE stock DROP n; INSERT INTO stock VALUES (3)",
@@ -83,24 +84,39 @@ func TestKeepWidensColumn(t *testing.T) {
 	long.Only(t)
 	const view = "CREATE VIEW codes AS TABLE parts;"
 	a := newAdmin(t, "CREATE TABLE parts (id int PRIMARY KEY, code varchar(2));"+view)
-	p := a.live("revenue codes")
+	a.live("revenue codes")
 	a.do("DROP VIEW codes; ALTER TABLE parts ALTER code TYPE varchar(9); INSERT INTO parts VALUES (1, 'long');" + view)
-	a.awaitAnswer(p, states, "outdated live")
-	a.do("DROP TABLE codes_live")
-	a.awaitAnswer(p, states, "live live")
 	a.follows("codes_live", "TABLE parts")
 }
 
-func TestKeepBlamesCollation(t *testing.T) {
+func TestKeepRefusesCollation(t *testing.T) {
 	long.Only(t)
-	const view = "CREATE OR REPLACE VIEW roll AS SELECT string_agg(upper(name), ',' ORDER BY name "
+	const view = "CREATE OR REPLACE VIEW roll AS SELECT string_agg(name, ',' ORDER BY name "
+	const warning = "SELECT state, warning FROM flyball_keep.status"
 	a := newAdmin(t, `CREATE TABLE people (name text COLLATE "en-US-x-icu" PRIMARY KEY);
 		INSERT INTO people VALUES ('a'), ('B');`+view+") FROM people")
-	a.live("roll").awaitText(`COLLATE "C"`)
-	a.run(3, a.keep("-verify"), "a collation is the likely cause", `COLLATE "C"`)
-	a.do(view + `COLLATE "C") FROM people`)
+	a.run(3, a.keep("-check roll"), "en-US-x-icu", `COLLATE "C"`, "-byte-order")
+	a.run(1, a.keep("roll"), "-byte-order")
+	a.live("roll -byte-order").stop()
+	p := a.live("")
+	a.want(warning, "live text is in the order of its bytes…")
+	a.run(3, a.keep("-verify"), "a likely cause", `COLLATE "C"`)
+	a.do(view+`COLLATE "C") FROM people`, callWait)
 	a.run(0, a.keep("-verify"))
-	if out := a.run(0, a.keep("-check")); strings.Contains(out, "collation") {
+	if out := a.run(0, a.keep("-check")) + a.answer(warning); strings.Contains(out, "collation") {
 		t.Errorf("the remedy leaves the warning:\n%s", out)
 	}
+	p.stop()
+}
+
+// TestKeepFollowsSettings changes the settings of the database under a running job.
+func TestKeepFollowsSettings(t *testing.T) {
+	long.Only(t)
+	a := newAdmin(t, `CREATE TABLE imports (due text PRIMARY KEY); INSERT INTO imports VALUES ('03/04/2026');
+		CREATE VIEW dues AS SELECT due::date, due::timestamptz AS at FROM imports`)
+	a.live("dues")
+	alter := "ALTER DATABASE " + a.conn.Config().Database
+	a.do(alter+" SET datestyle = 'ISO, DMY'", alter+" SET timezone = 'Asia/Tokyo'", callWait)
+	a.want("SELECT due, at AT TIME ZONE 'UTC' FROM dues_live", "2026-04-03 2026-04-02 15:00:00")
+	a.run(0, a.keep("-verify"))
 }

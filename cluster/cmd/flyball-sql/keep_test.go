@@ -199,7 +199,11 @@ func TestKeepWait(t *testing.T) {
 	// A row that fails holds back only one table.
 	a.do("INSERT INTO orders (city, price, items) VALUES ('Bern', 2, 0)")
 	a.awaitAnswer(p, "SELECT total FROM revenue_live WHERE city = 'Bern'", "2.00")
-	a.want("CALL flyball_wait('1 s')", "…timed out…a failing row…")
+	a.do(waitFor("revenue_live"))
+	a.awaitAnswer(p, "SELECT state, problem FROM flyball_keep.status ORDER BY live_table", "live  behind …division by zero…")
+	a.want("CALL flyball_wait('10 ms', live_table => 'units_live')", "…timed out…a failing row…division by zero…")
+	a.want("SET LOCAL ROLE pg_monitor; SELECT problem ~ 'view units', problem ~ 'Bern' FROM flyball_keep.status "+
+		"WHERE problem IS NOT NULL", "t f")
 	p.awaitText("division by zero…or correct the row")
 	a.do("UPDATE orders SET items = 2")
 	a.follows("units_live", "TABLE units")
@@ -295,7 +299,7 @@ func TestKeepRights(t *testing.T) {
 		t.Error(d)
 	}
 	a.want(`SELECT relname FROM pg_class WHERE oid >= 16384 AND relkind IN ('r', 'v') AND relpersistence <> 't'
-		AND has_table_privilege('`+other+`', oid, 'SELECT, INSERT') ORDER BY 1`, "positions status")
+		AND has_table_privilege('`+other+`', oid, 'SELECT, INSERT') ORDER BY 1`, "positions status tables")
 	a.do("SET ROLE "+other, "SET default_transaction_read_only = on", callWait, "TABLE flyball_keep.status",
 		"RESET ALL", "RESET ROLE")
 	if strings.Contains(p.said()+a.answer("TABLE flyball_keep.jobs"), pgserver.Password) {
@@ -343,9 +347,7 @@ func TestKeepFollowsMigrations(t *testing.T) {
 	a.live("cities").stop() // the first process keeps both
 	a.follows("cities_live", "TABLE cities")
 	a.do("DROP VIEW cities; CREATE VIEW cities AS SELECT length(city) FROM orders")
-	a.run(3, a.keep("-verify"), "DROP TABLE public.cities_live", "public.revenue equals")
-	a.do("DROP TABLE cities_live")
-	a.run(0, a.keep("-verify"))
+	a.run(0, a.keep("-verify"), "public.cities_live equals", "public.revenue equals")
 	a.follows("cities_live", "TABLE cities")
 
 	a.do("CREATE OR REPLACE VIEW cities AS TABLE cities_live")

@@ -16,8 +16,8 @@ type job struct {
 	Directory, Publication, Script string
 	Version                        int64
 
-	jobDetails `db:"-"`
-	views      []*view
+	jobDetails
+	views []*view
 }
 
 // jobDetails are a row of flyball_keep.job_details.
@@ -51,7 +51,7 @@ type view struct {
 	IsClosed       bool
 	IsSuspended    bool
 
-	viewDetails `db:"-"`
+	viewDetails
 
 	// The other fields are set for a revision.
 	plan        tablePlan
@@ -126,13 +126,13 @@ func (d *database) jobs(ctx context.Context) ([]*job, error) {
 	}
 	const query = "SELECT name, id, directory, publication, script, version FROM flyball_keep.jobs ORDER BY 1"
 	rows, _ := d.Query(ctx, query) // rows has the error
-	jobs, err := pgx.CollectRows(rows, pgx.RowToAddrOfStructByPos[job])
+	jobs, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (*job, error) {
+		j := new(job)
+		return j, row.Scan(&j.Name, &j.ID, &j.Directory, &j.Publication, &j.Script, &j.Version)
+	})
 	for _, j := range jobs {
 		rows, _ = d.Query(ctx, listViews, j.Name)
-		j.views, err = pgx.CollectRows(rows, pgx.RowToAddrOfStructByPos[view])
-		for _, v := range j.views {
-			v.Accepts = acceptsAll
-		}
+		j.views, err = pgx.CollectRows(rows, scanView)
 		if err == nil && state == installed {
 			err = d.loadDetails(ctx, j)
 		}
@@ -141,6 +141,13 @@ func (d *database) jobs(ctx context.Context) ([]*job, error) {
 		}
 	}
 	return jobs, err
+}
+
+// scanView returns a row of listViews, with the details of a view of release 0.6.0.
+func scanView(row pgx.CollectableRow) (*view, error) {
+	v := &view{viewDetails: viewDetails{Accepts: acceptsAll}}
+	return v, row.Scan(&v.Name, &v.Source, &v.Target, &v.Query, &v.Relations, &v.Functions, &v.Problem, &v.IsClosed,
+		&v.IsSuspended)
 }
 
 const listDetails = `

@@ -36,7 +36,7 @@ type column struct{ Name, Definition string }
 const listColumns = `
 SELECT attname::text, format('%I %s%s', attname, format_type(atttypid, atttypmod),
 	' COLLATE ' || nullif(attcollation, 0)::regcollation)
-FROM pg_attribute WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum`
+FROM pg_attribute WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum`
 
 func (d *database) columnsOf(ctx context.Context, r relation) (all []column, err error) {
 	err = d.atomically(ctx, func() error {

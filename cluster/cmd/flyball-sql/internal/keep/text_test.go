@@ -1,6 +1,7 @@
 package keep
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -73,6 +74,38 @@ func TestRightsChanges(t *testing.T) {
 		c.Table = "t"
 		if got := c.changes(); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestLeeway(t *testing.T) {
+	const inner = "(SELECT a, array_agg(b) AS l, row_number() OVER () AS n FROM t GROUP BY a) s"
+	for query, want := range map[string]string{
+		"SELECT a, sum(b) AS s FROM t GROUP BY a ORDER BY a":                 "",
+		`SELECT a, string_agg(b, ',') AS "L" FROM t GROUP BY a ORDER BY "L"`: "L permuted",
+		"SELECT (array_agg(b))[1] AS f, a FROM t GROUP BY a":                 "f open",
+		"SELECT a, (SELECT u.b FROM u ORDER BY u.c LIMIT 1) AS x FROM t":     "x open",
+		"SELECT s.l AS m, cardinality(s.l) AS k, s.a FROM " + inner:          "k open, l permuted, m permuted, n open",
+		"SELECT s.a FROM " + inner + " WHERE (s.n = 1)":                      "l permuted, n open, rows, count",
+		"SELECT a FROM t ORDER BY b LIMIT 3":                                 "rows",
+		"SELECT DISTINCT ON (a) a, b FROM t":                                 "rows",
+		"SELECT s.a FROM (SELECT a FROM t LIMIT 3) s WHERE (s.a > 1)":        "rows, count",
+		"SELECT s.x FROM (SELECT array_agg(b) AS l FROM t) s(x)":             "l permuted, rows, count",
+		"SELECT a, pick(b) AS p FROM t":                                      "p open",
+	} {
+		l := leewayOf(query, func(word string) bool { return word == "pick(" })
+		var got []string
+		for _, name := range slices.Sorted(maps.Keys(l.columns)) {
+			got = append(got, name+map[openness]string{permuted: " permuted", open: " open"}[l.columns[name]])
+		}
+		if l.areRowsOpen {
+			got = append(got, "rows")
+		}
+		if l.isCountOpen {
+			got = append(got, "count")
+		}
+		if text := strings.Join(got, ", "); text != want {
+			t.Errorf("%s: got %q, want %q", query, text, want)
 		}
 	}
 }

@@ -1,0 +1,248 @@
+//go:build linux
+
+package main
+
+import (
+	"fmt"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/pgserver"
+	"github.com/flyball-stream/flyball/test/kit/port"
+)
+
+const (
+	rereading = "reading a table again"
+	problems  = "SELECT problem FROM flyball_keep.status WHERE problem IS NOT NULL"
+)
+
+func waitFor(table string) string { return "CALL flyball_wait('2 min', live_table => '" + table + "')" }
+
+func statusOf(table, columns string) string {
+	return "SELECT " + columns + " FROM flyball_keep.status WHERE live_table = '" + table + "'"
+}
+
+// remedy returns the statements behind "run: " in the problem of the only table that has one.
+func (a *admin) remedy(p *process) string {
+	a.t.Helper()
+	a.awaitAnswer(p, problems, "…run: …")
+	return regexp.MustCompile(`run: (.*)`).FindStringSubmatch(a.answer(problems))[1]
+}
+
+func (a *admin) psql(url, script string) {
+	a.t.Helper()
+	a.write("typed.sql", script)
+	command := fmt.Sprintf("%s -Xq -v ON_ERROR_STOP=1 -f typed.sql '%s'", pgserver.Program(a.t, "psql"), url)
+	if out, err := a.shell(command).CombinedOutput(); err != nil {
+		a.t.Fatalf("%v\n%s\n%s", err, out, script)
+	}
+}
+
+func urlFor(t *testing.T, address, user string) string {
+	u, err := url.Parse(address)
+	must(t, err)
+	u.User = url.User(user)
+	return u.String()
+}
+
+// TestKeepSetUp goes from the owner's -check to a live table, and then does what the owner needs.
+func TestKeepSetUp(t *testing.T) {
+	t.Parallel()
+	server := pgserver.Start(t)
+	root := adminOf(t, server.URL(), "CREATE ROLE app LOGIN; ALTER DATABASE postgres OWNER TO app")
+	app := adminOf(t, urlFor(t, server.URL(), "app"), ordersSQL+`
+		CREATE SCHEMA "Hidden"; CREATE TABLE "Hidden".secrets (id int PRIMARY KEY); INSERT INTO "Hidden".secrets VALUES (1);
+		ALTER TABLE "Hidden".secrets ENABLE ROW LEVEL SECURITY;
+		CREATE MATERIALIZED VIEW "Hidden".tally AS SELECT count(*) FROM "Hidden".secrets`)
+	out := app.run(3, app.keep("-check"), "revenue: yes", "tally: yes", "pg_dump", "max_slot_wal_keep_size")
+	parts := regexp.MustCompile(`(?s)in the database:\n(.*)\nthen start it.*\nflyball-sql (keep [^\n]*)`).FindStringSubmatch(out)
+	root.psql(root.url, parts[1])
+
+	keeper := adminOf(t, urlFor(t, server.URL(), "flyball"), "")
+	p := keeper.start(strings.Replace(parts[2], "URL", keeper.url, 1))
+	p.awaitText("COMMIT;")
+	app.follows(`"Hidden".tally_live`, `SELECT count(*) FROM "Hidden".secrets`)
+	app.do("CREATE INDEX ON revenue_live (total)",
+		regexp.MustCompile(`BEGIN; ALTER TABLE public.*`).FindString(p.said()))
+	app.follows("revenue", "TABLE revenue_view")
+	must(t, app.shell(fmt.Sprintf("%s -f dump.sql '%s'", pgserver.Program(t, "pg_dump"), app.url)).Run())
+	app.want("SELECT relname FROM pg_class WHERE relname ~ '^flyball' AND relkind = 'r' AND "+
+		"relnamespace <> 'flyball_keep'::regnamespace", "")
+	if out := keeper.run(0, keeper.keep("-check"), "kept in"); strings.Contains(out, "in the database:") {
+		t.Errorf("the script has left something to do:\n%s", out)
+	}
+
+	app.do("CREATE TABLE refunds (id int PRIMARY KEY)",
+		"CREATE OR REPLACE VIEW revenue_view AS SELECT city, sum(price) AS total FROM orders "+
+			"WHERE id NOT IN (TABLE refunds) GROUP BY city")
+	app.do(app.remedy(p))
+	app.awaitAnswer(p, states, "live live")
+	app.do(`ALTER TABLE "Hidden".secrets FORCE ROW LEVEL SECURITY`)
+	app.want(callWait, "…tally_live…has row security…")
+
+	root.awaitAnswer(p, statusOf("revenue", "warning"), "…max_slot_wal_keep_size…")
+	root.psql(root.url, regexp.MustCompile(`ALTER SYSTEM.*`).FindString(root.answer(statusOf("revenue", "warning"))))
+	root.awaitAnswer(p, statusOf("revenue", "warning IS NULL"), "t")
+}
+
+func TestKeepOnStandby(t *testing.T) {
+	long.Only(t)
+	t.Parallel()
+	primary := pgserver.Start(t)
+	a := adminOf(t, primary.URL(), ordersSQL)
+	reader := adminOf(t, primary.Standby("reader").URL(), "")
+	p := a.live("revenue")
+	reader.awaitAnswer(p, states, "live")
+	reader.want(callWait, "…cannot run on a standby…")
+	for _, end := range []func(*process){(*process).stop, (*process).kill} {
+		end(p)
+		for reader.answer(states) != "stopped" {
+			reader.do("SELECT pg_sleep(0.1)")
+		}
+		p = a.live("")
+		reader.awaitAnswer(p, states, "live")
+	}
+}
+
+func TestKeepReplacesTable(t *testing.T) {
+	a := newAdmin(t, "")
+	reader := a.role("reader", "")
+	p := a.start(a.keep("revenue"))
+	p.awaitText("COMMIT;")
+	a.do(regexp.MustCompile(`BEGIN;.*`).FindString(p.said()), callWait, `
+		CREATE INDEX "by total" ON revenue (total) WHERE total > 0; ALTER TABLE revenue ADD CONSTRAINT one UNIQUE (city);
+		GRANT SELECT ON revenue TO `+reader+`; CREATE VIEW report AS TABLE revenue;
+		CREATE TABLE goals (city text REFERENCES revenue (city))`)
+	const parts = `SELECT indexdef FROM pg_indexes WHERE tablename = 'revenue' AND indexname !~ '^flyball_[0-9a-f]{16}_'
+		ORDER BY 1; SET LOCAL ROLE ` + "%s; SELECT count(*) > 0 FROM revenue"
+	before := a.answer(fmt.Sprintf(parts, reader))
+
+	a.do("DROP VIEW revenue_view; CREATE VIEW revenue_view AS SELECT city, max(price), sum(price) AS total " +
+		"FROM orders GROUP BY city")
+	a.want(callWait, "…no longer follows its view…table public.goals, view public.report…")
+	a.do(a.remedy(p))
+	a.follows("revenue", "TABLE revenue_view")
+	a.want(fmt.Sprintf(parts, reader), before)
+
+	a.do("DROP TABLE revenue", callWait)
+	a.follows("revenue", "TABLE revenue_view")
+}
+
+func TestKeepSuspendsRefusingTable(t *testing.T) {
+	a := newAdmin(t, "CREATE VIEW cities AS SELECT DISTINCT city FROM orders")
+	p := a.live("revenue cities")
+	a.do(callWait, `CREATE UNIQUE INDEX ON cities_live (city);
+		CREATE TABLE goals (city text CONSTRAINT known REFERENCES cities_live (city)); INSERT INTO goals VALUES ('Lund')`,
+		callWait)
+	a.want(statusOf("cities_live", "state, warning"), "live the foreign key known of goals…")
+
+	a.do("DELETE FROM orders WHERE city = 'Lund'", waitFor("revenue_live"))
+	a.want("SELECT count(*) FROM revenue_live WHERE city = 'Lund'", "0")
+	a.want(callWait, "…cities_live is no longer updated…drop the constraint…")
+	if problem := a.answer(problems); strings.Contains(problem, "Lund") {
+		t.Errorf("any role can read a value in %q", problem)
+	}
+	a.do("ALTER TABLE goals DROP CONSTRAINT known")
+	a.follows("cities_live", "TABLE cities")
+
+	t.Run("trigger", func(t *testing.T) {
+		long.Only(t)
+		a.do(`CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN DELETE FROM missing; RETURN NULL; END';
+			CREATE TRIGGER audit AFTER INSERT ON cities_live FOR EACH ROW EXECUTE FUNCTION audit()`,
+			"INSERT INTO orders (city) VALUES ('Bern')", waitFor("revenue_live"))
+		a.want(callWait, `…cities_live is no longer updated…"missing"…`)
+		p.stop()
+		a.do("CREATE TABLE missing ()")
+		a.live("")
+		a.follows("cities_live", "TABLE cities")
+	})
+}
+
+// TestKeepGoesOnBesideLoad adds views while a transaction keeps any snapshot from beginning.
+func TestKeepGoesOnBesideLoad(t *testing.T) {
+	a := newAdmin(t, stockSQL+countSQL+`CREATE VIEW units AS SELECT id, price / items AS price FROM orders;
+		CREATE VIEW dearest AS SELECT max(price * items) FROM orders`)
+	p := a.live("revenue units")
+	a.run(0, a.keep("-remove units"))
+	a.live("dearest").stop()
+	a.follows("dearest_live", "TABLE dearest")
+	if strings.Contains(p.said(), rereading) {
+		t.Error("a table was read again for columns that the job had")
+	}
+
+	blocker := a.session("BEGIN; SELECT pg_current_xact_id()")
+	a.start(a.keep("counts")).awaitText("keeping")
+	a.do("INSERT INTO orders (city, price) VALUES ('Bern', 2)", waitFor("revenue_live"))
+	a.want("SELECT total FROM revenue_live WHERE city = 'Bern'", "2.00")
+	a.want(states, "loading live live")
+	must(t, blocker.Close(a.ctx))
+	a.follows("counts_live", "TABLE counts")
+}
+
+func TestKeepPacesShares(t *testing.T) {
+	a := newAdmin(t, `INSERT INTO orders (city, price) SELECT i, i FROM generate_series(1, 13000) i;
+		CREATE VIEW shares AS SELECT city, sum(price) / (SELECT sum(price) FROM orders) AS share FROM orders GROUP BY 1`)
+	a.run(0, a.keep("-check shares"), "    warning: ")
+	address := port.Reserve(t)
+	p := a.live("revenue shares -http " + address)
+	a.do(callWait, "INSERT INTO orders (city, price) VALUES ('Oslo', 1000)")
+	a.awaitAnswer(p, statusOf("shares_live", "warning"), "view public.shares changes far more…a job of its own…")
+	a.want(statusOf("revenue_live", "warning"), "the job commits less often, because view public.shares…")
+	p.await(func() string {
+		out, _ := a.shell(program + " why -http " + address).CombinedOutput()
+		return lacking(string(out), "…shares_…changes far more than its input…a job of its own…")
+	})
+	a.follows("shares_live", "TABLE shares")
+}
+
+func TestKeepPlainViews(t *testing.T) {
+	long.Only(t)
+	const schema = `CREATE SCHEMA "a b"; CREATE MATERIALIZED VIEW "a b".top AS SELECT max(price), 'it''s $$' AS s FROM orders`
+	a := newAdmin(t, schema)
+	unkept := a.run(0, a.keep(`-plain revenue '"a b".top'`))
+	a.live(`revenue '"a b".top'`)
+	a.do(callWait, `ALTER TABLE "a b".top RENAME TO top_view; ALTER TABLE "a b".top_live RENAME TO top;
+		CREATE VIEW report AS TABLE revenue_live`, callWait)
+	script := a.run(0, a.keep("-plain"))
+	a.want(script, "…for a test database…")
+	a.do("ROLLBACK")
+
+	migrated, early, restored := adminOf(t, pgserver.Database(t), ordersSQL+schema),
+		adminOf(t, pgserver.Database(t), ordersSQL+schema), adminOf(t, pgserver.Database(t), "")
+	dump, err := a.shell(fmt.Sprintf("%s -s '%s'", pgserver.Program(t, "pg_dump"), a.url)).Output()
+	must(t, err)
+	restored.psql(restored.url, string(dump))
+	for _, test := range []*admin{migrated, restored, migrated} {
+		test.psql(test.url, script)
+		test.follows("revenue_live", "TABLE revenue")
+		test.follows(`"a b".top`, "SELECT max(price), 'it''s $$' FROM orders")
+		test.want(states, "live live")
+	}
+	restored.follows("report", "TABLE revenue")
+	early.psql(early.url, unkept)
+	early.follows(`"a b".top_live`, "SELECT max(price), 'it''s $$' FROM orders")
+}
+
+func TestKeepVerifiesWhatIsDetermined(t *testing.T) {
+	long.Only(t)
+	a := newAdmin(t, `CREATE VIEW lists AS SELECT city, count(*) AS n, array_agg(id) AS ids FROM orders GROUP BY 1`)
+	a.live("lists")
+	for _, c := range []struct {
+		change string
+		code   int
+	}{
+		{"UPDATE lists_live SET ids = CASE ids WHEN '{1,2}' THEN '{2,1}' ELSE '{1,2}' END::int[] WHERE n = 2", 4},
+		{"UPDATE lists_live SET ids = '{1,3}' WHERE n = 2", 3},
+		{"UPDATE lists_live SET ids = '{1,2}', n = 3 WHERE n = 2", 3},
+		{"DELETE FROM lists_live", 3},
+	} {
+		a.do(c.change)
+		if a.answer("SELECT count(*) FROM (TABLE lists EXCEPT TABLE lists_live) x") == "0" { // the server's order
+			a.do(c.change)
+		}
+		a.run(c.code, a.keep("-verify"))
+	}
+}
