@@ -50,6 +50,7 @@ func (a *analysis) define(column *expr.Expr, f func() value) {
 		return
 	}
 	a.definitions[column.Column] = func() value {
+		delete(a.definitions, column.Column) // f reads the column itself if it only passes on one without a definition
 		v := f()
 		a.definitions[column.Column] = func() value { return v }
 		return v

@@ -64,6 +64,8 @@ SELECT id FROM t ORDER BY upper(name)
 SELECT id FROM t ORDER BY j::text COLLATE "C" LIMIT 1
 SELECT (array_agg(ARRAY[name] ORDER BY id))[2][1] < 'b' FROM t
 SELECT min(name) FROM t GROUP BY GROUPING SETS ((id), ())
+SELECT n, min(x) FROM t, unnest(ARRAY[name]) WITH ORDINALITY s (x, n) GROUP BY n
+SELECT n, count(*) OVER () FROM t, unnest(ARRAY[name]) WITH ORDINALITY s (x, n)
 SELECT id FROM sorted
 SELECT id FROM sorted LIMIT 1
 SELECT array_agg(id) FROM sorted
