@@ -246,10 +246,14 @@ func newSpecimen(t *testing.T, l locale) *specimen {
 	if l.isPlain {
 		text = plainCollations + strings.Replace(string(schema), `raw text COLLATE "C"`, "raw text", 1)
 	}
-	pgserver.SQL(t, url, text)
+	return openSpecimen(t, url, text, l.settings...)
+}
 
+func openSpecimen(t *testing.T, url, schema string, settings ...string) *specimen {
+	pgserver.SQL(t, url, schema)
 	s := &specimen{t: t, url: url}
-	s.db = &database{Conn: s.connectWith(l.settings...)}
+	s.db = &database{Conn: s.connectWith(settings...)}
+	var err error
 	s.user, err = pgx.Connect(t.Context(), url)
 	noError(t, err)
 	t.Cleanup(func() { s.user.Close(context.Background()) })
@@ -349,12 +353,28 @@ func TestDivergenceNamesItsCause(t *testing.T) {
 		{"SELECT rank FROM ranked", "view ranked:2:5: ORDER BY depends on the database's collation", true},
 		{"SELECT sv < 'a' FROM t", "the operator < depends on the collation public.swedish", true},
 		{"SELECT email <= 'a' FROM t", "the operator <= depends on the collation public.nocase", false},
+		{"SELECT email ~ '\\w' FROM t", "the operator ~ depends on the collation public.nocase", false},
 		{"SELECT upper(name) FROM t", "upper depends on the database's collation", false},
 		{"SELECT at::text FROM t", "the cast to text depends on the setting DateStyle = 'SQL, MDY'", false},
 	} {
 		found := s.divergences(s.create(c.query))
 		if len(found) == 0 || !strings.Contains(found[0].Text, c.text) || found[0].IsOrder != c.isOrder {
 			t.Errorf("%s has %v, want %q and IsOrder %v", c.query, found, c.text, c.isOrder)
+		}
+	}
+}
+
+// Some probes have characters that the encoding lacks.
+func TestDivergencesInLatin1(t *testing.T) {
+	t.Parallel()
+	url := pgserver.DatabaseWith(t, "TEMPLATE template0 ENCODING LATIN1 "+icuOptions)
+	s := openSpecimen(t, url, "CREATE TABLE t (name text PRIMARY KEY)")
+	for value, diverges := range map[string]bool{
+		"lower(name)": false, "name ILIKE 'ik'": false, `min(name COLLATE "C")`: false, "ascii(name)": false,
+		"upper(name)": true, "min(name)": true, "md5(name)": true,
+	} {
+		if found := s.divergences(s.create("SELECT " + value + " FROM t")); (found != nil) != diverges {
+			t.Errorf("%s has %v", value, found)
 		}
 	}
 }
