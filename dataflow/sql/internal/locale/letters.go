@@ -16,8 +16,8 @@ import (
 // samples stand for all text. The first has only ASCII. They have the letters for which languages or ICU have rules of
 // their own, and no rare ones, on which versions of Unicode differ. They are apart because an encoding may lack some.
 var samples = []string{
-	"Istanbul iI o'neil a_b 1st x.y $+<=>^`|~\t\n", "Éé Ññ Ì élan", "Straße", "ÿ", "\u00a0", "İı", "Łł Šš", "ΟΔΟΣ οδος",
-	"Жж", "€–“", "漢か", "का",
+	"Istanbul iI o'neil a_b 1st x.y $+<=>^`|~\t\n", "Éé Ññ Ì élan", "Straße", "ÿ", "\u00a0",
+	"İı", "Łł Šš", "ΟΔΟΣ οδος", "Жж", "€–“", "漢か", "का",
 }
 
 // samplesOf returns the texts that stand for the values of an operand.

@@ -60,11 +60,11 @@ func ofOutput(o usage.Operation) (all []Dependence) {
 	for _, operand := range o.Operands {
 		t := operand.Type
 		if expr.HasDate(t) && !isJSON || hasPart(t, isRangeOfTimes) {
-			all = append(all, setting("DateStyle", "starts_with(current_setting('DateStyle'), 'ISO')",
+			all = append(all, setting("DateStyle", "starts_with(current_setting('datestyle'), 'ISO')",
 				"writes dates in another style than ISO", "use to_char, or set it to ISO"))
 		}
 		if t.Has(row.Interval) {
-			all = append(all, setting("IntervalStyle", "current_setting('IntervalStyle') = 'postgres'",
+			all = append(all, setting("IntervalStyle", "current_setting('intervalstyle') = 'postgres'",
 				"writes intervals in another style than postgres", "use to_char or extract, or set it to postgres"))
 		}
 		if hasPart(t, isOfFloats) {
@@ -118,7 +118,7 @@ func ofInput(o usage.Operation) (all []Dependence) {
 		return nil
 	}
 	if to.Has(row.Interval) && mayHave(from.Text, negativeInterval.MatchString) {
-		all = append(all, setting("IntervalStyle", "current_setting('IntervalStyle') <> 'sql_standard'",
+		all = append(all, setting("IntervalStyle", "current_setting('intervalstyle') <> 'sql_standard'",
 			"applies a leading minus to all fields", "give each field its sign, or set it to postgres"))
 	}
 	isInstant := func(t row.Type) bool { return t.Kind == row.Timestamptz || t.Def == row.Opaques["tstzrange"] }
