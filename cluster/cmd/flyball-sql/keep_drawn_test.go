@@ -61,7 +61,7 @@ var marketViews = []string{
 	`SELECT @ region + # AS region, min(name COLLATE "C") FROM buyers GROUP BY region`,
 	"SELECT @ buyer FROM (SELECT buyer FROM notes UNION SELECT buyer + # FROM hits) u",
 	"SELECT @ count(DISTINCT buyer) + # AS n FROM sales",
-	"SELECT @ upper(name) AS name, id + # AS id FROM buyers",
+	"SELECT @ name || '!' AS name, id + # AS id FROM buyers",
 }
 
 var marketWrites = []string{

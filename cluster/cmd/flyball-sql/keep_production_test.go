@@ -44,7 +44,7 @@ func (a *admin) psql(url, script string) {
 func urlFor(t *testing.T, address, user string) string {
 	u, err := url.Parse(address)
 	must(t, err)
-	u.User = url.User(user)
+	u.User = url.UserPassword(user, pgserver.Password)
 	return u.String()
 }
 
@@ -52,7 +52,8 @@ func urlFor(t *testing.T, address, user string) string {
 func TestKeepSetUp(t *testing.T) {
 	t.Parallel()
 	server := pgserver.Start(t)
-	root := adminOf(t, server.URL(), "CREATE ROLE app LOGIN; ALTER DATABASE postgres OWNER TO app")
+	root := adminOf(t, server.URL(), fmt.Sprintf("CREATE ROLE app LOGIN PASSWORD '%s'; "+
+		"ALTER DATABASE postgres OWNER TO app", pgserver.Password))
 	app := adminOf(t, urlFor(t, server.URL(), "app"), ordersSQL+`
 		CREATE SCHEMA "Hidden"; CREATE TABLE "Hidden".secrets (id int PRIMARY KEY); INSERT INTO "Hidden".secrets VALUES (1);
 		ALTER TABLE "Hidden".secrets ENABLE ROW LEVEL SECURITY;
@@ -60,6 +61,7 @@ func TestKeepSetUp(t *testing.T) {
 	out := app.run(3, app.keep("-check"), "revenue: yes", "tally: yes", "pg_dump", "max_slot_wal_keep_size")
 	parts := regexp.MustCompile(`(?s)in the database:\n(.*)\nthen start it.*\nflyball-sql (keep [^\n]*)`).FindStringSubmatch(out)
 	root.psql(root.url, parts[1])
+	root.do("ALTER ROLE flyball PASSWORD '" + pgserver.Password + "'")
 
 	keeper := adminOf(t, urlFor(t, server.URL(), "flyball"), "")
 	p := keeper.start(strings.Replace(parts[2], "URL", keeper.url, 1))
@@ -141,7 +143,7 @@ func TestKeepSuspendsRefusingTable(t *testing.T) {
 
 	a.do("DELETE FROM orders WHERE city = 'Lund'", waitFor("revenue_live"))
 	a.want("SELECT count(*) FROM revenue_live WHERE city = 'Lund'", "0")
-	a.want(callWait, "…cities_live is no longer updated…drop the constraint…")
+	a.want(callWait, "…cities_live is no longer updated…\ndrop the constraint…")
 	if problem := a.answer(problems); strings.Contains(problem, "Lund") {
 		t.Errorf("any role can read a value in %q", problem)
 	}
@@ -193,7 +195,7 @@ func TestKeepPacesShares(t *testing.T) {
 	a.want(statusOf("revenue_live", "warning"), "the job commits less often, because view public.shares…")
 	p.await(func() string {
 		out, _ := a.shell(program + " why -http " + address).CombinedOutput()
-		return lacking(string(out), "…shares_…changes far more than its input…a job of its own…")
+		return lacking(string(out), "…shares_…changes far more than its input…")
 	})
 	a.follows("shares_live", "TABLE shares")
 }

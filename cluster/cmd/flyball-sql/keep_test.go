@@ -424,7 +424,9 @@ func TestKeepSeveralJobs(t *testing.T) {
 
 func TestKeepVerifiesTypesAndClock(t *testing.T) {
 	long.Only(t)
-	a := newAdmin(t, `CREATE EXTENSION citext; CREATE TYPE mood AS ENUM ('sad');
+	t.Parallel()
+	unicode := pgserver.DatabaseWith(t, "TEMPLATE template0 LOCALE 'C.utf8'")
+	a := adminOf(t, unicode, `CREATE EXTENSION citext; CREATE TYPE mood AS ENUM ('sad');
 		DO $$BEGIN EXECUTE format('ALTER DATABASE %I SET timezone = ''Pacific/Chatham''', current_database()); END$$;
 		CREATE TABLE visits (id serial PRIMARY KEY, who citext, x float8, doc json, m mood,
 			at timestamptz DEFAULT now());

@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/imports"
-	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/sql/outline"
 )
 
@@ -26,7 +25,7 @@ SET LOCAL extra_float_digits TO DEFAULT; SET LOCAL bytea_output TO DEFAULT; SET 
 SET LOCAL xmloption TO DEFAULT`
 
 // findDivergences returns the divergences of the view that a closure was declared for. It locks no table of the user.
-func (d *database) findDivergences(ctx context.Context, c *imports.Closure, _ *plan.Graph) ([]divergence, error) {
+func (d *database) findDivergences(ctx context.Context, c *imports.Closure) ([]divergence, error) {
 	dependences, err := dependencesOf(c)
 	if err != nil || len(dependences) == 0 {
 		return nil, err

@@ -310,7 +310,7 @@ func (s *specimen) compile(view string) *plan.Graph {
 
 func (s *specimen) divergences(view string) []divergence {
 	s.t.Helper()
-	all, err := s.db.findDivergences(s.t.Context(), s.declare(view), nil)
+	all, err := s.db.findDivergences(s.t.Context(), s.declare(view))
 	noError(s.t, err)
 	return all
 }

@@ -55,7 +55,7 @@ func (d *database) checkScript(ctx context.Context, j *job, v *view, c *imports.
 	if err != nil {
 		return err
 	}
-	divergences, err := d.findDivergences(ctx, c, g)
+	divergences, err := d.findDivergences(ctx, c)
 	if err != nil {
 		return err
 	}

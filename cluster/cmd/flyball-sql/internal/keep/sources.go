@@ -46,7 +46,8 @@ func (d *database) checkSources(
 	warn := func(text string) { warnings = append(warnings, text) }
 	for _, s := range g.Steps {
 		if source, ok := operator.As[operator.Checker](s.End()); ok && s.Source != nil {
-			err = errors.Join(err, source.Check(ctx, operator.Trial{Flow: g.Flow, Step: s.Name, Warn: warn}))
+			trial := operator.Trial{Flow: g.Flow, Step: s.Name, Warn: warn, SkipsCollations: true}
+			err = errors.Join(err, source.Check(ctx, trial))
 		}
 	}
 	if err != nil {

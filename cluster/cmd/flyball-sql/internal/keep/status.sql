@@ -85,15 +85,15 @@ BEGIN
     END IF;
 
     LOOP
-        COMMIT; -- so the call holds no lock while it waits
         -- A mark ends a pause between commits. A further one does so if the job has missed that, as in a restart.
         IF clock_timestamp() >= marked + interval '2 s' THEN
+            COMMIT;
             SET TRANSACTION ISOLATION LEVEL READ COMMITTED, READ WRITE;
             SET LOCAL synchronous_commit = local; -- the server sends only what it has flushed
             wanted := least(wanted, flyball_keep.mark());
             marked := clock_timestamp();
-            COMMIT;
         END IF;
+        COMMIT; -- so the call holds no lock for long
         SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
         SET LOCAL plan_cache_mode = force_generic_plan;
 
