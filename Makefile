@@ -251,6 +251,10 @@ stress/postgres: ## Copy pgbench through N (100) kills, moves, restarts and prom
 	go test -C dataflow/postgres -count=1 -timeout 0 -v -parallel 1 -run 'TestPgbench|TestLargeTransaction' \
 		./internal/judge -long -faults=$(or $(N),100) -seed=$(SEED) -rows=10000000 $(FLAGS)
 
+stress/migrations: ## Put twenty kept views through N (500) drawn migrations and deploys under writes
+	$(WITH_SERVERS) go test -C cluster/cmd/flyball-sql -count=1 -timeout 0 -v -run TestKeepDrawnMigrations . \
+		-migrations=$(or $(N),500) -migration-seed=$(SEED) $(FLAGS)
+
 stress/failover: ## Put keep, examples/service and other flows through N (60) drawn failovers of PostgreSQL; needs PgBouncer
 	programs=$$(test/servers/postgres.sh programs "$(SERVERS)/postgres"); POSTGRES_PROGRAMS="$$programs" \
 		go test -C test/failover -count=1 -timeout 0 -v -parallel 4 -run TestSeeds . \
@@ -365,6 +369,10 @@ measure/views: ## Compare the first load of flyball-sql keep with REFRESH MATERI
 measure/wait: ## Compare the time until a write shows in a kept view with that of a refresh (2 minutes)
 	programs=$$(test/servers/postgres.sh programs "$(SERVERS)/postgres"); POSTGRES_PROGRAMS="$$programs" \
 		go test -C cluster/cmd/flyball-sql -count=1 -v -run TestKeepSpeed . -long -orders 1000000 -waits 500 $(FLAGS)
+
+measure/keep: ## Compare the WAL and the waits of flyball-sql keep with those of release 0.6.0 (4 minutes)
+	programs=$$(test/servers/postgres.sh programs "$(SERVERS)/postgres"); POSTGRES_PROGRAMS="$$programs" \
+		go test -tags servers -count=1 -v -run 'TestKeepWrites|TestKeepWaits' ./test/released -long $(FLAGS)
 
 measure/kafka: ## Compare a flow from Kafka to Kafka with Flink's, in out/kafka.md; needs Java and Maven
 	@mkdir -p out
