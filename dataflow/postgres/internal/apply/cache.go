@@ -55,8 +55,8 @@ func CachedPlan(ctx context.Context, conn *pgx.Conn, l Layout, slot int) (*Plan,
 var ErrChanged = errors.New("the table has changed during the commit")
 
 // execAndConfirm runs statements that delete rows. For a derived key it then checks, in the same round trip, that the
-// plan is still that of the table. They may have waited for a migration that has added a unique index and a foreign key,
-// by which a deleted row should have moved.
+// plan is still that of the table. They may have waited for a migration that has added a unique index and a foreign
+// key, by which a deleted row should have moved.
 func (x *Transaction) execAndConfirm(ctx context.Context, p *Plan, statements string) error {
 	if !p.Layout.IsDerived || p.version == "" {
 		return x.exec(ctx, statements)

@@ -31,8 +31,8 @@ type Layout struct {
 	IsDerived bool `json:",omitempty"` // the key needs no unique index
 	// IsBag says that the key is the whole row. Each record ends with the numbers of its copies before and after.
 	IsBag bool `json:",omitempty"`
-	// Identity is that of the query, with indexes of Columns. It is nil if the key is the identity, and in the layouts of
-	// earlier releases.
+	// Identity is that of the query, with indexes of Columns. It is nil if the key is the identity, and in the layouts
+	// of earlier releases.
 	Identity *dynamic.Identity `json:",omitempty"`
 }
 

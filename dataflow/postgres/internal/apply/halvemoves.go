@@ -17,10 +17,11 @@ func (h *halver) moveAll(ctx context.Context, w *Write) error {
 	if err := h.stageAll(ctx, w); err != nil {
 		return err
 	}
-	moves, leaving, err := h.findMoves(ctx, *w)
+	old, new, err := h.findVersions(ctx, *w)
 	if err != nil {
 		return err
 	}
+	moves, leaving := p.movesBetween(old, new)
 	h.hasMoved[p] = len(moves) > 0
 
 	blocked, conflict, err := h.tryMoves(ctx, p, moves)

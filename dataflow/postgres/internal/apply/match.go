@@ -9,8 +9,8 @@ import (
 type version struct {
 	place place // of a row of the table
 	n     int64 // the number of its change in the stage; 0 if it has none
-	// classes has a number for its values in each unique index of the [recognizer], or 0 if one is NULL, and then one for
-	// its key if it has any. Equal values have equal numbers.
+	// classes has a number for its values in each unique index of the [recognizer], or 0 if one is NULL, and then one
+	// for its key if it has any. Equal values have equal numbers.
 	classes []uint64
 	cells   []uint64 // a hash of each column, or 0 for NULL; empty if the key identifies rows
 	partner *version

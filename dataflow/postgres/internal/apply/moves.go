@@ -13,8 +13,8 @@ import (
 // that of a bag has all columns. So a row that only changes may come as the deletion of one key and the upsert of
 // another, and the table's triggers and foreign keys must not see it that way.
 //
-// Before a write's deletions and upserts, its old rows are matched with its new ones, and each old row with a partner is
-// updated to that. This is a move. Old and new rows are matched by the table's unique indexes, then by the query's
+// Before a write's deletions and upserts, its old rows are matched with its new ones, and each old row with a partner
+// is updated to that. This is a move. Old and new rows are matched by the table's unique indexes, then by the query's
 // identity, and where that is hidden, by the values that they have in common.
 //
 // Invariant: the matching decides only which statements a row sees. The deletions and upserts that follow leave the
@@ -27,15 +27,10 @@ type move struct{ old, new *version }
 // maxMoves limits the moves of a statement, each of which reads the whole stage.
 const maxMoves = 1 << 16
 
-// findMoves returns the moves for the changes in the stage, and the deletions of the other old rows.
-func (x *Transaction) findMoves(ctx context.Context, w Write) (moves, leaving []move, err error) {
-	old, new, err := x.findVersions(ctx, w)
-	if err != nil {
-		return nil, nil, err
-	}
-	w.Plan.recognizer.match(old, new)
-
-	hasKeys, upserted := !w.Plan.Layout.IsBag, map[uint64]bool{}
+// movesBetween returns the moves that turn old rows into new ones, and the deletions of the other old rows.
+func (p *Plan) movesBetween(old, new []*version) (moves, leaving []move) {
+	p.recognizer.match(old, new)
+	hasKeys, upserted := !p.Layout.IsBag, map[uint64]bool{}
 	for i := 0; i < len(new) && hasKeys; i++ {
 		upserted[new[i].key()] = true
 	}
@@ -50,29 +45,39 @@ func (x *Transaction) findMoves(ctx context.Context, w Write) (moves, leaving []
 			updates = append(updates, m)
 		}
 	}
-	return append(moves, updates...), leaving, nil
+	return append(moves, updates...), leaving
 }
 
-// move makes the moves for the changes in the stage.
-func (x *Transaction) move(ctx context.Context, w Write) error {
-	moves, _, err := x.findMoves(ctx, w)
+// move makes the moves for the changes in the stage, and notes the statements that they leave nothing to do for.
+func (x *Transaction) move(ctx context.Context, w Write, t *tally) error {
+	old, new, err := x.findVersions(ctx, w)
+	if err != nil {
+		return err
+	}
+	moves, _ := w.Plan.movesBetween(old, new)
+	moved := 0
 	for some := range slices.Chunk(moves, maxMoves) {
-		if err == nil {
-			err = x.exec(ctx, w.Plan.moving(some))
+		err := x.query(ctx, w.Plan.moving(some), func(row [][]byte) { moved += int(numberOf(row[0])) })
+		if err != nil {
+			return err
 		}
 	}
-	return err
+	if w.Plan.Layout.IsBag { // its versions are exactly the rows to delete and to insert
+		t.isDeleted, t.isUpserted = moved == len(old), moved == len(new) && moved > 0
+	}
+	return nil
 }
 
 // isMoved is the condition that t is the old row of the move m.
 const isMoved = "t.ctid = m.place AND t.tableoid = m.part AND t.xmin = m.born"
 
-// correctCopies ends the statement for the moves u of a bag. It leaves the changes that give exact numbers alone.
+// correctCopies runs the update for the moves of a bag, takes them out of the staged differences, and counts them.
 const correctCopies = `
-WITH u AS (%s RETURNING m.source, m.n)
-UPDATE %s s SET had = had + d.added FROM (
-	SELECT n, sum(added) AS added FROM (SELECT source, -1 FROM u UNION ALL SELECT n, 1 FROM u) d (n, added) GROUP BY n
-) d WHERE s.n = d.n AND had > 0`
+WITH u AS (%s RETURNING m.source, m.n), corrected AS (
+	UPDATE %s s SET had = had + d.added FROM (
+		SELECT n, sum(added) FROM (SELECT source, -1 FROM u UNION ALL SELECT n, 1 FROM u) d (n, added) GROUP BY n
+	) d (n, added) WHERE s.n = d.n AND least(had, copies) > 0)
+SELECT count(*) FROM u`
 
 // moving returns the statements for some moves.
 func (p *Plan) moving(all []move) string {

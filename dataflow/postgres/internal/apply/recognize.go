@@ -84,34 +84,38 @@ type place struct {
 // commit would need portions.
 func (x *Transaction) findVersions(ctx context.Context, w Write) (old, new []*version, err error) {
 	p, query := w.Plan, ""
+	// With the weaker lock of a query, the moves could deadlock with a migration that creates an index and goes on.
+	x.queue("LOCK " + p.Table.SQL + " IN ROW EXCLUSIVE MODE")
 	if w.Replaces {
-		query = p.describeVersions(p.differences(), "TABLE "+p.Table.SQL)
+		query = p.describeVersions(p.differences(), "SELECT FROM "+p.Table.SQL)
 	} else {
 		query = p.byIndex(p.describeVersions(x.touched(p), "SELECT FROM versions WHERE place IS NOT NULL"))
-	}
-	number := func(text []byte) uint64 {
-		n, _ := strconv.ParseInt(string(text), 10, 64) // NULL is 0
-		return uint64(n)
 	}
 	classes := len(p.recognizer.indexes)
 	if !p.Layout.IsBag {
 		classes++
 	}
 	err = x.query(ctx, query, func(row [][]byte) {
-		v := &version{n: int64(number(row[0]))}
+		v := &version{n: int64(numberOf(row[0]))}
 		values := make([]uint64, len(row)-4)
 		for i, text := range row[4:] {
-			values[i] = number(text)
+			values[i] = numberOf(text)
 		}
 		v.classes, v.cells = values[:classes], values[classes:]
 		if row[1] == nil {
 			new = append(new, v)
 		} else {
-			v.place = place{uint32(number(row[1])), uint32(number(row[2])), string(row[3])}
+			v.place = place{uint32(numberOf(row[1])), uint32(numberOf(row[2])), string(row[3])}
 			old = append(old, v)
 		}
 	})
 	return old, new, err
+}
+
+// numberOf returns the bits of a bigint, or 0 for NULL.
+func numberOf(text []byte) uint64 {
+	n, _ := strconv.ParseInt(string(text), 10, 64)
+	return uint64(n)
 }
 
 // The queries for versions have the columns n, part, born and place, and then those of the records.

@@ -4,6 +4,7 @@
 //   - A [Layout] says what their columns are. It is stored with them.
 //   - A [Plan] has the statements for a layout and today's table.
 //   - [Transaction] writes the records of several tables, and finds those that the server refuses.
+//   - A row whose derived key changes is updated, too; moves.go says how.
 //   - [Others] are the rows of a table that a fill has not written.
 package apply
 
@@ -76,8 +77,11 @@ type Transaction struct {
 	variants map[*Plan][]*Plan // for the patterns of NULLs so far
 }
 
-// A tally counts changes.
-type tally struct{ deletions, upserts int }
+// A tally counts the changes of a write.
+type tally struct {
+	deletions, upserts    int
+	isDeleted, isUpserted bool // moves have done the work of that statement
+}
 
 // mayDelete reports whether a write with these changes may delete rows. An upsert, too, may leave fewer copies of one.
 func (t tally) mayDelete(w Write) bool {
@@ -173,7 +177,7 @@ func (x *Transaction) writeInBulk(ctx context.Context, writes []Write) error {
 		}
 	}
 	for i, w := range writes {
-		if err := x.insert(ctx, w, tallies[i]); err != nil {
+		if err := x.insert(ctx, w, &tallies[i]); err != nil {
 			return fmt.Errorf("table %s: %w", w.Plan.Table.SQL, err)
 		}
 	}
@@ -204,7 +208,7 @@ func (x *Transaction) stage(ctx context.Context, w Write) error {
 // delete runs the deletions of a staged write.
 func (x *Transaction) delete(ctx context.Context, w Write, t tally) error {
 	switch {
-	case !t.mayDelete(w):
+	case !t.mayDelete(w) || t.isDeleted:
 		return nil
 	case t.upserts == 0:
 		return x.exec(ctx, x.deletions(w.Plan))
@@ -214,21 +218,23 @@ func (x *Transaction) delete(ctx context.Context, w Write, t tally) error {
 
 // insert appends the rows of a write, or runs its moves and upserts. A move may refer to a new row of an earlier table,
 // so it comes this late, and the deletions wait for it.
-func (x *Transaction) insert(ctx context.Context, w Write, t tally) error {
+func (x *Transaction) insert(ctx context.Context, w Write, t *tally) error {
 	if w.Plan.keys == 0 {
 		return x.copyPieces(ctx, w)
 	}
 	if t.mayMove(w) {
-		err := x.move(ctx, w)
+		err := x.move(ctx, w, t)
 		if err == nil && !w.Plan.isParent {
-			err = x.delete(ctx, w, t)
+			err = x.delete(ctx, w, *t)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	if err := x.exec(ctx, x.upserts(w.Plan)); err != nil {
-		return err
+	if !t.isUpserted {
+		if err := x.exec(ctx, x.upserts(w.Plan)); err != nil {
+			return err
+		}
 	}
 	return x.exec(ctx, w.List)
 }

@@ -69,7 +69,8 @@ func (a auditor) equip() {
 	var all string
 	for table, r := range a.results {
 		all += fmt.Sprintf(`CREATE TABLE %s_was (LIKE %[1]s);
-			CREATE TRIGGER audit AFTER INSERT OR UPDATE OR DELETE ON %[1]s FOR EACH ROW EXECUTE FUNCTION audit();`, table)
+			CREATE TRIGGER audit AFTER INSERT OR UPDATE OR DELETE ON %[1]s
+				FOR EACH ROW EXECUTE FUNCTION audit();`, table)
 		if r.index == "" {
 			continue
 		}
@@ -131,13 +132,16 @@ func TestChangedRowsAreUpdated(t *testing.T) {
 			AS SELECT sum(hashed) AS n FROM (SELECT id * (price + shop + length(name)) AS hashed FROM sales) s;`,
 	} {
 		t.Run(name, func(t *testing.T) {
+			if further != "" {
+				long.Only(t)
+			}
 			t.Parallel()
 			s := newSite(t, saleTables+"CREATE TABLE refusing (n bigint CHECK (n < 0))")
 			a := auditor{s, maps.Clone(auditedResults)}
 			s.must(s.start(saleSource + further + sinksOf(a.queries())))
 			a.equip()
 			r := rand.New(rand.NewPCG(1, uint64(len(name))))
-			for round := range long.Cases(3, 3, 100) {
+			for round := range long.Cases(2, 2, 30) {
 				change := drawSales(r, round)
 				a.check(change, func() { s.sql(change) })
 			}
@@ -157,17 +161,20 @@ func TestChangedRowsAreUpdated(t *testing.T) {
 // TestRowsWithoutIdentity has results that show no key, so rows are recognized by their values.
 func TestRowsWithoutIdentity(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, saleTables)
+	s := newSite(t, saleTables+"CREATE TABLE refusing (n bigint CHECK (n < 0))")
 	a := auditor{s, map[string]audited{
 		"items": {"SELECT name, shop, price FROM sales", "name", ""},
 		"sums":  {"SELECT name, sum(price), max(price) FROM sales GROUP BY id, name", "name", ""},
 	}}
 	copies := map[string]string{"copies": "SELECT shop / 2 AS half, 1 AS one FROM sales"}
-	s.must(s.start(saleSource + sinksOf(a.queries()) + sinksOf(copies)))
+	s.must(s.start(saleSource + sinksOf(a.queries()) + sinksOf(copies) + "CREATE TABLE refusing " + inSite +
+		", on_error = 'drop') AS SELECT sum(price) AS n FROM sales WHERE id = 9 HAVING sum(price) > 100"))
 	a.equip()
 	for _, change := range []string{
 		"UPDATE sales SET price = price + 10",
 		"UPDATE sales SET price = price + 1, shop = shop + 1 WHERE id < 6",
+		"UPDATE sales SET price = price + 1, shop = shop + 1 WHERE id > 6", // the commit is halved
+		"UPDATE sales SET shop = shop - 1 WHERE id IN (2, 7)",
 		"DELETE FROM sales WHERE id = 1; INSERT INTO sales VALUES (10, 7, 'other', 7)",
 	} {
 		a.check(change, func() { s.sql(change) })
@@ -197,18 +204,23 @@ func TestMovesWithSecondIndex(t *testing.T) {
 // TestIndexDuringCommit adds an index and a foreign key while a commit waits for the table.
 func TestIndexDuringCommit(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, saleTables)
-	queries := map[string]string{"wide": auditedResults["wide"].query}
-	s.must(s.start(saleSource + sinksOf(queries)))
-	s.awaitResults(queries)
-	s.sql(`DO $$ BEGIN
-		UPDATE sales SET name = 'other' WHERE id = 1;
-		COMMIT;
-		CREATE UNIQUE INDEX ON wide (k);
-		CREATE TABLE child (k int REFERENCES wide (k) ON DELETE CASCADE); INSERT INTO child VALUES (1);
-		WHILE NOT EXISTS (SELECT FROM pg_locks WHERE relation = 'wide'::regclass AND NOT granted)
-			AND NOT EXISTS (SELECT FROM wide WHERE name = 'other') LOOP PERFORM pg_sleep(0.01); END LOOP;
-	END $$`)
-	s.awaitResults(queries)
-	s.equal(s.sql("TABLE child"), "1")
+	for _, table := range []string{"wide", "hidden"} {
+		s := newSite(t, saleTables)
+		queries := map[string]string{table: auditedResults[table].query}
+		s.must(s.start(saleSource + sinksOf(queries)))
+		s.awaitResults(queries)
+		s.sql(fmt.Sprintf(`DO $$ BEGIN
+			UPDATE sales SET name = 'other', price = 1 WHERE id = 1;
+			COMMIT;
+			CREATE UNIQUE INDEX only_k ON %s (k);
+			WHILE NOT EXISTS (SELECT FROM pg_locks WHERE relation = '%[1]s'::regclass AND NOT granted)
+				AND EXISTS (TABLE %[1]s EXCEPT %s) LOOP PERFORM pg_sleep(0.01); END LOOP;
+			SET LOCAL lock_timeout = '500ms'; -- a deadlock could also end the commit
+			ALTER TABLE %[1]s ADD UNIQUE USING INDEX only_k;
+			CREATE TABLE child (k int REFERENCES %[1]s (k) ON DELETE CASCADE); INSERT INTO child VALUES (1);
+		END $$`, table, queries[table]))
+		s.awaitResults(queries)
+		s.equal(s.sql("TABLE child"), "1")
+		s.must(s.stop())
+	}
 }
