@@ -169,7 +169,8 @@ func (x *Transaction) writeInBulk(ctx context.Context, writes []Write) error {
 			continue
 		}
 		err := x.stage(ctx, w)
-		if tallies[i] = x.tally; err == nil && !w.Plan.isParent && !x.tally.mayMove(w) {
+		tallies[i] = x.tally
+		if err == nil && !w.Plan.isParent && !x.tally.mayMove(w) {
 			err = x.delete(ctx, w, x.tally)
 		}
 		if err != nil {
