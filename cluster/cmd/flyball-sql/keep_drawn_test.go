@@ -49,7 +49,7 @@ var marketViews = []string{
 	"SELECT @ region, count(*) + # AS n FROM buyers GROUP BY ROLLUP (region)",
 	"SELECT @ id, price FROM sales ORDER BY price DESC, id LIMIT 3 + #",
 	"SELECT @ id, fee(price + #) FROM sales",
-	"SELECT @ phase::text, max(price) + # AS top FROM sales GROUP BY phase",
+	"SELECT @ phase, max(price) + # AS top FROM sales GROUP BY phase",
 	"SELECT @ at::date AS day, count(*) + # AS n FROM sales GROUP BY at::date",
 	"SELECT @ id, due::date + # AS due FROM sales",
 	"SELECT @ day, count(*) + # AS n FROM hits GROUP BY day",
@@ -229,6 +229,10 @@ var marketChanges = []func(s *market, view int){
 		s.serial++
 		s.migrate(fmt.Sprintf("ALTER TYPE phase ADD VALUE 'p%d'", s.serial),
 			fmt.Sprintf("UPDATE sales SET phase = 'p%d' WHERE id %% 9 = 0", s.serial))
+	},
+	func(s *market, _ int) { // the type is replaced, and takes a column of a kept table along
+		s.migrate(s.around("ALTER TYPE phase RENAME TO former; CREATE TYPE phase AS ENUM ('open', 'paid'); " +
+			"ALTER TABLE sales ALTER phase TYPE phase USING 'paid'; DROP TYPE former CASCADE"))
 	},
 	func(s *market, _ int) {
 		s.migrate("ALTER TABLE hits DETACH PARTITION hits_1")

@@ -70,7 +70,14 @@ func TestKeepSetUp(t *testing.T) {
 	app.do("CREATE INDEX ON revenue_live (total)",
 		regexp.MustCompile(`BEGIN; ALTER TABLE public.*`).FindString(p.said()))
 	app.follows("revenue", "TABLE revenue_view")
-	must(t, app.shell(fmt.Sprintf("%s -f dump.sql '%s'", pgserver.Program(t, "pg_dump"), app.url)).Run())
+	dump := func(option string) {
+		t.Helper()
+		line := fmt.Sprintf("%s -s %s -f dump.sql '%s'", pgserver.Program(t, "pg_dump"), option, app.url)
+		if out, err := app.shell(line).CombinedOutput(); err != nil {
+			t.Errorf("%s: %v\n%s", line, err, out)
+		}
+	}
+	dump("")
 	app.want("SELECT relname FROM pg_class WHERE relname ~ '^flyball' AND relkind = 'r' AND "+
 		"relnamespace <> 'flyball_keep'::regnamespace", "")
 	if out := keeper.run(0, keeper.keep("-check"), "kept in"); strings.Contains(out, "in the database:") {
@@ -84,6 +91,12 @@ func TestKeepSetUp(t *testing.T) {
 	app.awaitAnswer(p, states, "live live")
 	app.do(`ALTER TABLE "Hidden".secrets FORCE ROW LEVEL SECURITY`)
 	app.want(callWait, "…tally_live…has row security…")
+
+	root.do("REVOKE flyball FROM app")
+	remedy := regexp.MustCompile(`pg_dump as app.*option (-N \w+).* run: (.*)`).FindStringSubmatch(keeper.run(0, keeper.keep("-check")))
+	dump(remedy[1])
+	root.do(remedy[2])
+	dump("")
 
 	root.awaitAnswer(p, statusOf("revenue", "warning"), "…max_slot_wal_keep_size…")
 	root.psql(root.url, regexp.MustCompile(`ALTER SYSTEM.*`).FindString(root.answer(statusOf("revenue", "warning"))))
@@ -131,6 +144,26 @@ func TestKeepReplacesTable(t *testing.T) {
 
 	a.do("DROP TABLE revenue", callWait)
 	a.follows("revenue", "TABLE revenue_view")
+}
+
+// TestKeepBesideDump changes views while a long transaction reads their tables.
+func TestKeepBesideDump(t *testing.T) {
+	long.Only(t)
+	a := newAdmin(t, stockSQL+countSQL+"CREATE VIEW cities AS SELECT DISTINCT city FROM orders")
+	p := a.live("revenue counts cities")
+	a.do(callWait)
+	dump := a.session("BEGIN; LOCK counts_live, cities_live IN ACCESS SHARE MODE")
+	a.do(`CREATE OR REPLACE VIEW counts AS SELECT id, n, -n AS m FROM stock;
+		DROP VIEW cities; CREATE VIEW cities AS SELECT DISTINCT length(city) FROM orders;
+		CREATE OR REPLACE VIEW revenue AS SELECT city, max(price)::numeric AS total FROM orders GROUP BY city`,
+		waitFor("revenue_live"))
+	a.want("SELECT count(*) FROM (TABLE revenue EXCEPT TABLE revenue_live) x", "0")
+	a.want(waitFor("counts_live"), "…gets its new columns later…")
+	a.awaitAnswer(p, "CALL flyball_wait('10 ms', live_table => 'cities_live')", "…waits for a lock, to replace…")
+	must(t, dump.Close(a.ctx))
+	a.awaitAnswer(p, states, "live live live")
+	a.follows("counts_live", "TABLE counts")
+	a.follows("cities_live", "TABLE cities")
 }
 
 func TestKeepSuspendsRefusingTable(t *testing.T) {

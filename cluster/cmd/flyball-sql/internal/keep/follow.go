@@ -83,6 +83,9 @@ func (w *watcher) followCatalog(ctx context.Context) error {
 
 	f := &w.follower
 	rechecks := !f.recheck.IsZero() && !time.Now().Before(f.recheck)
+	if w.blockage.isOn() {
+		built = nil
+	}
 	f.isSettled = len(stale) == 0 && len(built) == 0
 	isDue := (!f.isSettled || f.isThorough || rechecks) && isSame && time.Now().After(f.retry)
 	if !isDue && isSame && revision == w.job.Revision {

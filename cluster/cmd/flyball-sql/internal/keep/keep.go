@@ -79,6 +79,7 @@ type keeper struct {
 	directory string // of -state, or ""
 	db        database
 	troubles  *troubles
+	blockage  blockage
 }
 
 func (k *keeper) execute(ctx context.Context, views []string) error {

@@ -33,7 +33,7 @@ var errMigrating = errors.New("a migration has changed the catalog while it was 
 
 // isMigrating reports whether a migration is in the way, so that a later attempt may succeed.
 func isMigrating(err error) bool {
-	return errors.Is(err, errMigrating) || serverError(err).Code == lockTimeout
+	return errors.Is(err, errMigrating) || errors.Is(err, errTableInUse) || serverError(err).Code == lockTimeout
 }
 
 func (r revision) run(ctx context.Context) error {
@@ -62,6 +62,7 @@ func (r revision) run(ctx context.Context) error {
 	}
 	if err == nil {
 		err = d.atomically(ctx, func() error { return r.apply(ctx) })
+		r.blockage.note(err)
 	}
 	if err != nil && len(r.jobs) == 0 {
 		err = errors.Join(err, d.atomically(ctx, func() error { return d.uninstall(ctx) }))

@@ -75,10 +75,7 @@ func (d *database) planSuccessor(ctx context.Context, v *view, want []column, ad
 		return nil
 	}
 	const isComplete = "SELECT EXISTS (SELECT FROM flyball_keep.tables WHERE name = $1 AND mark > 0)"
-	if err = d.QueryRow(ctx, isComplete, v.Name).Scan(&v.plan.replaces); v.plan.replaces {
-		v.Columns = namesOf(want)
-	}
-	return err
+	return d.QueryRow(ctx, isComplete, v.Name).Scan(&v.plan.replaces)
 }
 
 // checkDependents returns an error if objects of the user keep a table from being replaced.

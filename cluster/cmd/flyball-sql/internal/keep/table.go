@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -101,7 +102,14 @@ func (k *keeper) planTable(ctx context.Context, v, was *view) error {
 		return isAdded
 	})
 	if len(have) > len(want) || !slices.Equal(have, want[:len(have)]) {
-		return d.planSuccessor(ctx, v, want, added)
+		err := d.planSuccessor(ctx, v, want, added)
+		if v.plan.replaces = v.plan.replaces && !k.blockage.isOn(); v.plan.replaces {
+			v.Columns = namesOf(want)
+		}
+		return err
+	}
+	if len(want) > len(have) && k.blockage.isOn() {
+		return fmt.Errorf("the table gets its new columns later: %v", errTableInUse)
 	}
 	v.Columns, v.plan.additions = namesOf(want), want[len(have):]
 	v.abandonSuccessor()
@@ -146,6 +154,30 @@ func (k *keeper) nameTable(ctx context.Context, v *view) error {
 		v.Target.Schema, v.Target.Name)
 }
 
+var errTableInUse = errors.New("another session, such as that of pg_dump, has long been using the table")
+
+// A blockage puts off the changes of tables that are in use for long. Otherwise no other view would be revised, and
+// readers would queue behind each attempt.
+type blockage struct{ since, until time.Time }
+
+// longUse is the time for which revisions try a lock, before they go on without it for a retryPeriod.
+const longUse = 3 * time.Second
+
+func (b *blockage) isOn() bool { return time.Now().Before(b.until) }
+
+// note records the outcome of a revision.
+func (b *blockage) note(err error) {
+	switch {
+	case err == nil && !b.isOn():
+		b.since = time.Time{}
+	case !errors.Is(err, errTableInUse):
+	case b.since.IsZero():
+		b.since = time.Now()
+	case time.Since(b.since) >= longUse:
+		b.until = time.Now().Add(retryPeriod)
+	}
+}
+
 // lockTables locks the tables that a revision alters or drops. It has the time to outwait brief readers, because it
 // holds no other lock so far.
 func (d *database) lockTables(ctx context.Context, views, removed []*view) error {
@@ -172,8 +204,8 @@ func (d *database) lockTables(ctx context.Context, views, removed []*view) error
 	}
 	err := d.exec(ctx, "SET LOCAL lock_timeout = 0; SET LOCAL statement_timeout = '500ms'; LOCK "+
 		strings.Join(names, ", ")+"; SET LOCAL statement_timeout = 0; "+limitLocks)
-	if e := serverError(err); e.Code == queryCanceled && ctx.Err() == nil {
-		e.Code, e.Message = lockTimeout, "another session uses "+strings.Join(names, " or ")
+	if serverError(err).Code == queryCanceled && ctx.Err() == nil {
+		return fmt.Errorf("%s: %w", strings.Join(names, ", "), errTableInUse)
 	}
 	return err
 }
