@@ -73,7 +73,12 @@ func (e *Expr) Compile(slot func(ID) int) Eval {
 	switch e.Op {
 	case OpColumn, OpNow:
 		i := slot(e.Column)
-		return func(values []row.Value) row.Value { return values[i] }
+		return func(values []row.Value) row.Value {
+			if values[i].Kind == row.Failed {
+				fault.Check(fault.Pos{}, row.Unknown{Value: values[i]})
+			}
+			return values[i]
+		}
 	case OpConst:
 		v := e.Value
 		return func([]row.Value) row.Value { return v }

@@ -172,13 +172,13 @@ func (f *Flow) extend(in stream, n *rel.Node) stream {
 			"now(); compare it with a column of one table, use current_date or date_trunc('minute', now()), or "+
 			"compute it when you read")
 	}
-	rows, clock := s.keyed(in, "in", whole(columns), nil), s.keyed(f.readClock(), "time", nil, nil)
-	out := s.output(d.Add(rows, s.name, clock, s.stores(true)))
+	rows := s.admitting(d.Admission()).keyed(in, "in", whole(columns), nil)
+	out := s.output(d.Add(rows, s.name, s.keyed(f.readClock(), "time", nil, nil), s.stores(true)))
 	out.pass(in, columns)
 	for i, column := range timed.New {
 		out.add(column, in.text(timed.Exprs[i]))
 	}
-	s.checked(&out)
+	s.checked(&out, steps.Problem{Results: len(timed.New)})
 	return out.then(others)
 }
 

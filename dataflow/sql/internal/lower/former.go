@@ -1,6 +1,7 @@
 package lower
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -18,13 +19,13 @@ var ofOrder = plan.Correction{
 		"which forgets the earlier rows of streams",
 }
 
-// isFormer reports whether the flow is being built without the correction. It must be called only where that matters,
+// isFormer reports whether the flow is being built without the corrections. It must be called only where that matters,
 // because the flow is then built in both ways.
-func (f *Flow) isFormer() bool { return f.builder.IsFormer(match) }
+func (f *Flow) isFormer() bool { return f.builder.IsFormer(f.match) }
 
 // match gives the steps that differ in two builds their former definitions. Steps that exchange rows must agree on the
 // columns, so they share a correction, with the steps without state around them.
-func match(corrected, former *plan.Graph) {
+func (f *Flow) match(corrected, former *plan.Graph) {
 	before := map[string]*plan.Step{}
 	for _, s := range former.Steps {
 		before[s.Name] = s
@@ -54,6 +55,9 @@ func match(corrected, former *plan.Graph) {
 			continue
 		}
 		correction := new(ofOrder)
+		if slices.ContainsFunc(part, func(s *plan.Step) bool { return f.hasFewerKeys[s.Name] }) {
+			correction = new(ofFallibleKeys)
+		}
 		for _, s := range part {
 			old := before[s.Name]
 			s.Former = &plan.Former{

@@ -45,7 +45,7 @@ func (f *Flow) group(n *rel.Node) stream {
 	if d.IsGlobal {
 		s.grows = ""
 	}
-	out := g.output(s, d.Add(s.keyed(in, "in", g.keys, g.aggregates.Inputs), s.name, option))
+	out := g.output(s, d.Add(s.admitting(steps.AdmitAll).keyed(in, "in", g.keys, g.aggregates.Inputs), s.name, option))
 	for i, key := range n.Exprs {
 		closer.apply(&out, n.New[i], in, key)
 	}
@@ -91,7 +91,7 @@ func (g grouping) output(s *step, from steps.Stream) stream {
 	for i, column := range g.columns {
 		out.add(column, g.texts[i])
 	}
-	s.checked(&out)
+	s.checked(&out, steps.Problem{Results: len(g.columns) - len(g.keys)})
 	return out
 }
 
@@ -120,7 +120,9 @@ func (f *Flow) top(n *rel.Node, in stream) stream {
 	if len(n.Exprs) == 0 {
 		s.grows = ""
 	}
-	out := s.output(d.Add(s.keyed(in, "in", n.Exprs, append(rel.Sorted(n.Order), columns...)), s.name, option))
+	values := append(rel.Sorted(n.Order), columns...)
+	rows := s.admitting(steps.AdmitSorted(n.Exprs, values, len(n.Order))).keyed(in, "in", n.Exprs, values)
+	out := s.output(d.Add(rows, s.name, option))
 	out.pass(in, columns)
 	if showsRank {
 		out.add(n.New[0], n.Rank+"()")

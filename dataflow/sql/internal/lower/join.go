@@ -38,7 +38,7 @@ func conditionOf(n *rel.Node, left stream) (on joinCondition) {
 }
 
 func (f *Flow) join(n *rel.Node, left, right stream) stream {
-	on := conditionOf(n, left)
+	on, isCorrected := f.withoutFallibleKeys(n, conditionOf(n, left), left, right)
 	if f.packs(right) && isThreshold(n, on, left, right) {
 		return f.threshold(n, on, left, right)
 	}
@@ -65,12 +65,14 @@ func (f *Flow) join(n *rel.Node, left, right stream) stream {
 		d.IsPacked, query = true, query+packed
 	}
 	s := f.step(n.At, role, string(n.Join)+" join"+query, left, right)
-	d.Query = s.query
+	d.Query, f.hasFewerKeys[s.name] = s.query, isCorrected
 	s.members = hash(s.members, left.list("by", keys[0]), right.list("by", keys[1]))
 	if d.Cond != nil {
 		s.members = hash(s.members, both.text(d.Cond))
 	}
-	l, r := s.keyed(left, "left", keys[0], d.Columns[0]), s.keyed(right, "right", keys[1], d.Columns[1])
+	d.IsLookup = n.Join == rel.Left && right.updates && isLookup(n.In[1], keys[1])
+	l := s.admitting(d.Admission(0)).keyed(left, "left", keys[0], d.Columns[0])
+	r := s.admitting(d.Admission(1)).keyed(right, "right", keys[1], d.Columns[1])
 	var out stream
 	if isBounded {
 		out = s.output(d.Within(l, s.name, r, from, to, s.timed()))
@@ -90,15 +92,32 @@ func (f *Flow) join(n *rel.Node, left, right stream) stream {
 
 	left.isTimed, right.isTimed = left.isTimed && n.Join != rel.Full, right.isTimed && n.Join == rel.Inner // or NULL
 	out.carry(left, d.Columns[0], 0, max(to, 0))
+	problem := steps.Problem{IsOfPair: true}
 	if n.Join == rel.Mark {
 		out.add(n.New[0], "exists")
+		problem.Results = 1
 	} else {
 		out.carry(right, d.Columns[1], 0, max(-from, 0))
 	}
 	if d.Cond != nil {
-		s.checked(&out)
+		s.checked(&out, problem)
 	}
 	return out.where(rest)
+}
+
+// isLookup reports whether a node has at most one row for each key, even if its last conditions fail.
+func isLookup(n *rel.Node, keys []*expr.Expr) bool {
+	var unfiltered func(n *rel.Node) *rel.Node
+	unfiltered = func(n *rel.Node) *rel.Node {
+		switch n.Kind {
+		case rel.Filter:
+			return unfiltered(n.In[0])
+		case rel.Map:
+			return n.On(unfiltered(n.In[0]))
+		}
+		return n
+	}
+	return rel.IsUnique(unfiltered(n), keys)
 }
 
 func (s *step) warnOfJoin(n *rel.Node, left, right stream, hasKeys bool) {

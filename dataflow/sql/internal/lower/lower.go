@@ -41,6 +41,8 @@ type Flow struct {
 	clock   stream         // see readClock
 	reaches rel.Reaches    // in all sinks so far
 	lastID  expr.ID        // negative, unlike those of queries
+
+	hasFewerKeys map[string]bool // by the name of a join; see withoutFallibleKeys
 }
 
 // New returns a flow that adds steps to g.
@@ -48,7 +50,8 @@ func New(g *dataflow.Graph, c *bind.Catalog) *Flow {
 	f := &Flow{
 		g: g, builder: process.BuilderOf(g), catalog: c,
 		sources: map[*rel.Source]connector.Source{}, views: map[*rel.View]stream{}, roles: map[string]int{},
-		reaches: rel.Reaches{},
+		reaches:      rel.Reaches{},
+		hasFewerKeys: map[string]bool{},
 	}
 	c.IsFormer = f.isFormer
 	return f
@@ -142,6 +145,8 @@ type step struct {
 	at         fault.Pos
 	query      string // its definition
 	lineage           // of its inputs together, with the definition
+
+	admission steps.Admission // see admitting
 }
 
 // step begins a step with a role and a definition.
@@ -209,7 +214,8 @@ func (s *step) stores(updates bool) dataflow.Option {
 func (s *step) calc(in stream, part string, to any, keys, values []*expr.Expr) {
 	c := &steps.Calc{
 		Columns: in.layout, Names: in.names, Stages: in.stages, Keys: keys, Values: values,
-		Name: s.name + part, Updates: in.updates, Drops: s.catalog.Drops, HasProblem: in.hasProblem,
+		Name: s.name + part, Updates: in.updates, Drops: s.catalog.Drops, Problem: in.problem,
+		Admission: s.admission,
 	}
 	p := &plan.Step{Name: s.name + part, Kind: "calc", Parallelism: s.builder.Parallelism(in.from)}
 	p.New = func() operator.Operator { return c.New(p.Outputs[0]) }
@@ -226,6 +232,12 @@ func (s *step) keyed(in stream, part string, keys, values []*expr.Expr) (k steps
 	return k
 }
 
+// admitting returns the step for an input that takes flawed rows.
+func (s step) admitting(a steps.Admission) *step {
+	s.admission = a
+	return &s
+}
+
 // output returns the rows of the step, to which the caller adds the columns.
 func (s *step) output(from any) stream {
 	out := stream{from: from, lineage: s.lineage, texts: map[expr.ID]string{}, zone: s.catalog.Zone}
@@ -236,11 +248,10 @@ func (s *step) output(from any) stream {
 }
 
 // checked adds the column of a step's problems to its output.
-func (s *step) checked(out *stream) {
-	problem := s.column(row.Text)
-	out.add(problem, "")
-	out.hasProblem = true
-	out.stages = []*rel.Node{{Kind: rel.Filter, Cond: []*expr.Expr{steps.Check(problem)}}}
+func (s *step) checked(out *stream, problem steps.Problem) {
+	problem.Column = len(out.layout)
+	out.add(s.column(row.Text), "")
+	out.problem = &problem
 }
 
 // unbounded reports that the state of the step grows with a stream, unless that is "". In the text, %[1]s is its name.
@@ -265,7 +276,7 @@ func (f *Flow) union(n *rel.Node) stream {
 	s := f.step(n.At, "union", strings.Join(lists, " |"), inputs...)
 	branches := make([]steps.Stream, len(inputs))
 	for i, in := range inputs {
-		s.calc(in, "/"+strconv.Itoa(i+1), &branches[i], nil, n.New)
+		s.admitting(steps.AdmitAll).calc(in, "/"+strconv.Itoa(i+1), &branches[i], nil, n.New)
 	}
 	out := s.output(dataflow.Union(branches[0], s.name, branches[1:]...))
 	for _, column := range n.New {

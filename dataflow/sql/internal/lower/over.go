@@ -99,12 +99,13 @@ func (f *Flow) partition(run []*rel.Node, in stream, needed rel.Columns) (stream
 		"or read recent(%[1]s, interval)")
 	s.warnOfWindow(n)
 	values := slices.Concat(rel.Sorted(n.Order), d.Aggregates.Inputs, columns)
-	out := s.output(d.Add(s.keyed(in, "in", n.Exprs, values), s.name, s.stores(true)))
+	rows := s.admitting(steps.AdmitSorted(n.Exprs, values, len(n.Order))).keyed(in, "in", n.Exprs, values)
+	out := s.output(d.Add(rows, s.name, s.stores(true)))
 	out.pass(in, columns)
 	for i, call := range calls {
 		out.add(n.New[i], call+window)
 	}
-	s.checked(&out)
+	s.checked(&out, steps.Problem{Results: len(n.Calls)})
 	return out, rest
 }
 
@@ -140,6 +141,6 @@ func (f *Flow) over(n *rel.Node, in stream) stream {
 	for i, c := range n.Calls {
 		out.add(n.New[i], in.call(c)+window)
 	}
-	s.checked(&out)
+	s.checked(&out, steps.Problem{Results: len(n.Calls)})
 	return out
 }

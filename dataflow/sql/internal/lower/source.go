@@ -92,7 +92,7 @@ func (f *Flow) unit(n *rel.Node) stream {
 	none := s.output(dataflow.Read(f.g, s.name+"/none", nothing{}, dataflow.ReadParallelism[row.Row](1)))
 	d := &steps.Group{Query: s.query, Aggregates: steps.NewAggregates(nil, false), IsGlobal: true}
 	out := s.output(d.Add(s.keyed(none, "in", nil, nil), s.name, s.stores(false)))
-	s.checked(&out)
+	s.checked(&out, steps.Problem{})
 	return out
 }
 

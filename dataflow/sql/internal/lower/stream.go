@@ -12,16 +12,17 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/steps"
 )
 
 // A stream is the output of a step, with operators that have no step yet.
 type stream struct {
 	lineage
-	from       any // a dataflow.Stream of a type that a calc reads
-	layout     []*expr.Expr
-	names      []string // of the layout, for errors
-	stages     []*rel.Node
-	hasProblem bool // see [steps.Calc]
+	from    any // a dataflow.Stream of a type that a calc reads
+	layout  []*expr.Expr
+	names   []string // of the layout, for errors
+	stages  []*rel.Node
+	problem *steps.Problem // may be nil
 
 	// columns has the layout and the columns of the stages. Their texts say how they are computed from the sources, and
 	// do not depend on aliases. Columns with the same text are equal.

@@ -30,7 +30,8 @@ func (f *Flow) threshold(n *rel.Node, on joinCondition, left, right stream) stre
 		right.list("", bounds), right.list("by", on.keys[1]), on.matchesNull, left.list("with", columns))
 	s := f.step(n.At, "threshold", query, left, right)
 	d := &steps.Threshold{Query: s.query, Op: op, MatchesNull: on.matchesNull}
-	l, r := s.keyed(left, "left", on.keys[0], append(values, columns...)), s.keyed(right, "right", on.keys[1], bounds)
+	l := s.admitting(d.Admission()).keyed(left, "left", on.keys[0], append(values, columns...))
+	r := s.admitting(d.Admission()).keyed(right, "right", on.keys[1], bounds)
 	out := s.output(d.Add(l, s.name, r, s.stores(true)))
 	out.pass(left, columns)
 	return out

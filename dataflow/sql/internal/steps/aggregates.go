@@ -78,6 +78,19 @@ func (c *call) argument(values []row.Value) row.Value {
 	return values[c.args[0]]
 }
 
+// failedInput returns the first failed value that the call needs of a row, or NULL.
+func (c *call) failedInput(values []row.Value) (v row.Value) {
+	if c.filter >= 0 {
+		if v = firstFailed(values[c.filter]); !values[c.filter].IsTrue() {
+			return v
+		}
+	}
+	for _, i := range slices.Concat(c.args, c.order) {
+		v = firstFailed(v, values[i])
+	}
+	return v
+}
+
 // add adds a value that is not NULL to the accumulator of a call that is not sorted.
 func (c *call) add(acc *aggregate.Acc, v row.Value, weight int64) {
 	if c.Add != nil {
@@ -99,7 +112,7 @@ func (c *call) result(acc aggregate.Acc) row.Value {
 	return kept(acc)
 }
 
-// appendResults appends the result of each call, and a problem; see [Check].
+// appendResults appends the result of each call, and a [Problem].
 func (a *Aggregates) appendResults(b []byte, result func(i int) row.Value) []byte {
 	i := 0
 	problem := fault.Try(func() {
@@ -135,25 +148,29 @@ func (a *Aggregates) newAccumulator() accumulator {
 func (a *accumulator) accumulate(c *context, accs []aggregate.Acc, r row.Row, weight int64) (rest row.Row) {
 	rest = r.Decode(a.values)
 	for i := range a.calls {
-		call := &a.calls[i]
-		switch v := call.argument(a.values); {
-		case v.IsNull():
-		case a.isShortExtreme(call):
-			a.addExtreme(c, call, v, weight)
-		case a.picks(call):
-			if !a.values[call.args[0]].IsNull() {
-				accs[i].Count += weight
-				a.addSorted(c, call, weight)
-			}
-		case call.isSorted:
-			a.addSorted(c, call, weight)
-		case call.Distinct:
-			a.addDistinct(c, call, &accs[i], row.Canonical(v), weight)
-		default:
-			call.add(&accs[i], v, weight)
-		}
+		a.addTo(c, &a.calls[i], &accs[i], weight)
 	}
 	return rest
+}
+
+// addTo adds the values to one call.
+func (a *accumulator) addTo(c *context, call *call, acc *aggregate.Acc, weight int64) {
+	switch v := call.argument(a.values); {
+	case v.IsNull():
+	case a.isShortExtreme(call):
+		a.addExtreme(c, call, v, weight)
+	case a.picks(call):
+		if !a.values[call.args[0]].IsNull() {
+			acc.Count += weight
+			a.addSorted(c, call, weight)
+		}
+	case call.isSorted:
+		a.addSorted(c, call, weight)
+	case call.Distinct:
+		a.addDistinct(c, call, acc, row.Canonical(v), weight)
+	default:
+		call.add(acc, v, weight)
+	}
 }
 
 func (a *accumulator) addDistinct(c *context, call *call, acc *aggregate.Acc, v row.Value, weight int64) {

@@ -2,6 +2,7 @@ package steps
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,15 +26,29 @@ type Calc struct {
 	Keys, Values []*expr.Expr
 	// Updates says that the input has retractions. Drops says that a row which fails is counted and left out.
 	Updates, Drops bool
-	// HasProblem says that the last column of the input is a problem; see [Check].
-	HasProblem bool
+	// Problem is nil unless a column of the input is one.
+	Problem *Problem
+	// Admission is that of the next step.
+	Admission Admission
+}
+
+// A Problem describes the column by which a step with state passes an error on. It is NULL in a row without one. So a
+// [Calc] handles the errors of the step before it like its own.
+type Problem struct {
+	// Column is its index. Results is the number of columns before it that an error leaves unknown.
+	Column, Results int
+	// IsOfPair says that the error is in the condition of a join, so the row may not belong to the result. The
+	// only result of a join is a mark.
+	IsOfPair bool
 }
 
 // New returns the operator of a subtask, which emits batches of a pool.
 func (d *Calc) New(pool operator.Shape) operator.Operator {
 	c := &calc{Calc: d, pool: pool, slots: map[expr.ID]int{}, isRead: make([]bool, len(d.Columns))}
 	c.define(d.Columns)
-	c.run = c.compile(d.Stages)
+	if c.run = c.compile(d.Stages); d.Problem != nil {
+		c.run = c.compileProblem(c.run)
+	}
 	return c
 }
 
@@ -53,6 +68,7 @@ type calc struct {
 	// The change in progress.
 	in Change
 	at operator.Timestamp
+	care
 
 	sums         consolidator
 	consolidates bool // the batch in progress
@@ -91,6 +107,35 @@ func (c *calc) compileAll(all []*expr.Expr) (evals []expr.Eval) {
 	return evals
 }
 
+// compileProblem returns a function that fails with the problem of a row, if it has one, and calls next.
+func (c *calc) compileProblem(next func()) func() {
+	at := c.Problem.Column
+	problem := c.Columns[at].Compile(c.slot)
+	check := func(values []row.Value) row.Value {
+		if v := problem(values); !v.IsNull() {
+			fault.Throw(fault.Pos{}, "%s", v.S)
+		}
+		return row.Value{}
+	}
+	return func() {
+		if v := c.value(check); isFailed(v) {
+			fill(c.values[at-c.Problem.Results:at], v)
+			if c.Problem.IsOfPair && c.Problem.Results > 0 {
+				c.isSpare = true
+			} else if c.Problem.IsOfPair {
+				c.doubt = firstFailed(c.doubt, v)
+			}
+		}
+		next()
+	}
+}
+
+func fill(values []row.Value, v row.Value) {
+	for i := range values {
+		values[i] = v
+	}
+}
+
 // compile returns a function that passes the values through some stages, and emits the results.
 func (c *calc) compile(stages []*rel.Node) func() {
 	if len(stages) == 0 {
@@ -102,7 +147,9 @@ func (c *calc) compile(stages []*rel.Node) func() {
 		next := c.compile(stages[1:])
 		return func() {
 			for _, test := range tests {
-				if !test(c.values).IsTrue() {
+				if v := c.value(test); isFailed(v) {
+					c.doubt = firstFailed(c.doubt, v)
+				} else if !v.IsTrue() {
 					return
 				}
 			}
@@ -131,7 +178,7 @@ func (c *calc) compileMap(n *rel.Node, rest []*rel.Node) func() {
 	}
 	return func() {
 		for i, eval := range evals {
-			c.values[first+i] = eval(c.values)
+			c.values[first+i] = c.value(eval)
 		}
 		next()
 	}
@@ -149,13 +196,25 @@ func (c *calc) compileExpand(n *rel.Node, rest []*rel.Node) func() {
 		}
 		fault.Check(n.At, c.err) // ends the function
 	}
-	return func() {
+	expand := func() {
 		for i, eval := range evals {
 			args[i] = eval(c.values)
 		}
 		c.values[last] = row.IntOf(0)
 		n.Set.Each(args, c.values[first:last], yield)
-		if n.Join == rel.Left && c.values[last].N == 0 {
+	}
+	return func() {
+		switch err := fault.Try(expand); {
+		case err != nil && (!c.Updates || c.err != nil):
+			panic(err)
+		case err != nil: // one row stands for the missing elements
+			c.tryCarefully(func() {
+				v := c.failed(err)
+				fill(c.values[first:last+1], v)
+				c.doubt = firstFailed(c.doubt, v)
+				next()
+			})
+		case n.Join == rel.Left && c.values[last].N == 0:
 			clear(c.values[first : last+1])
 			next()
 		}
@@ -171,7 +230,12 @@ func (c *calc) compileOutput() func() {
 	if !isInput {
 		values = c.compileAll(c.Values)
 	}
+	careful := c.compileCarefulOutput()
 	return func() {
+		if c.isCareful {
+			careful()
+			return
+		}
 		b := c.rows.Begin()
 		for _, key := range keys {
 			b = row.Append(b, row.Canonical(key(c.values)))
@@ -238,21 +302,24 @@ func (c *calc) apply(in Change, at operator.Timestamp) {
 		c.emit(keyOfFailure(in.Row), in.Row)
 		return
 	}
+	if c.Updates && (hasTicket(in.Row) || in.Row.MayHaveFailed()) {
+		c.applyFlawed()
+		return
+	}
 	in.Row.Decode(c.values[:c.width])
 	c.try(c.run)
 }
 
 // try calls f, and handles its error as one of the change in progress.
 func (c *calc) try(f func()) {
+	if c.isCareful {
+		c.tryCarefully(f)
+		return
+	}
 	switch err := fault.Try(f); {
 	case err == nil || c.err != nil:
 	case c.Updates:
-		in := c.in.Row
-		if c.HasProblem { // it has a place in the script
-			in = row.Of(in.Values()[:len(c.Columns)-1]...)
-		}
-		r := c.failureOf(err).encode(c.Name, in)
-		c.emit(keyOfFailure(r), r)
+		c.tryCarefully(f) // f has emitted nothing
 	case c.Drops:
 		c.rt.Count("dropped", 1)
 	default:
@@ -261,6 +328,9 @@ func (c *calc) try(f func()) {
 }
 
 func (c *calc) failureOf(err *fault.Error) failure {
+	if unknown, ok := errors.AsType[row.Unknown](err); ok {
+		return failureIn(unknown.Value)
+	}
 	f := failure{Cause: err.Err.Error(), Columns: c.describe(c.in.Row)}
 	if err.At.Script != nil {
 		f.Place = err.At.Position().String() + ": "
@@ -271,8 +341,8 @@ func (c *calc) failureOf(err *fault.Error) failure {
 // describe returns the columns of a row that have names.
 func (c *calc) describe(r row.Row) string {
 	var parts []string
-	for i, v := range r.Values() {
-		if value := row.Of(v).String(); c.Names[i] != "" {
+	for i, v := range slices.DeleteFunc(r.Values(), isDoubt) {
+		if value := row.Of(v).String(); c.Names[i] != "" && !isFailed(v) {
 			parts = append(parts, fmt.Sprintf("%s = %.100s", c.Names[i], value[1:len(value)-1]))
 		}
 	}

@@ -11,6 +11,7 @@
 package steps
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -82,25 +83,15 @@ func text(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 // query stores the definition of a step with a state, so that a refusal can show the old and the new one.
 func query(definition string) dataflow.StateOption { return process.WithProperty("query", definition) }
 
-// problemOf returns the column by which a step with state passes an error on; see [Check]. It is NULL for nil.
+// problemOf returns the value of a [Problem]. It is NULL for nil.
 func problemOf(err *fault.Error) row.Value {
 	if err == nil {
 		return row.Value{}
 	}
+	if unknown, ok := errors.AsType[row.Unknown](err); ok {
+		return unknown.Value
+	}
 	return row.TextOf(err.Error())
-}
-
-// Check returns a condition that fails with the problem in a column, if there is one. So a [Calc] handles the errors
-// of the step before it like its own.
-func Check(problem *expr.Expr) *expr.Expr {
-	return expr.Custom("check", row.Type{Kind: row.Bool}, fault.Pos{}, func(args []expr.Eval) expr.Eval {
-		return func(values []row.Value) row.Value {
-			if v := args[0](values); !v.IsNull() {
-				fault.Throw(fault.Pos{}, "%s", v.S)
-			}
-			return row.BoolOf(true)
-		}
-	}, problem)
 }
 
 // An evaluator computes one expression from encoded rows.
@@ -118,8 +109,12 @@ func newEvaluator(e *expr.Expr, columns []*expr.Expr) *evaluator {
 // of returns the value for the concatenation of two rows.
 func (e *evaluator) of(left, right row.Row) (v row.Value, err *fault.Error) {
 	i := 0
-	for ; left != ""; i++ {
-		e.values[i], left = left.Next()
+	for left != "" {
+		var v row.Value
+		if v, left = left.Next(); !isDoubt(v) {
+			e.values[i] = v
+			i++
+		}
 	}
 	right.Decode(e.values[i:])
 	err = fault.Try(func() { v = e.eval(e.values) })

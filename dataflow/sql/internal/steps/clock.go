@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"slices"
@@ -16,7 +17,7 @@ import (
 )
 
 // A Clock describes the step that computes the expressions which read the clock. The keys of its input are whole rows,
-// each as one bytea. Its rows have these columns, the terms, and a problem; see [Check].
+// each as one bytea. Its rows have these columns, the terms, and a [Problem].
 //
 // Invariant: a stored row has its terms for the time of the latest barrier, and a timer that is due no later than their
 // next change. So a commit costs only the rows that change, and a row is retracted as it was emitted.
@@ -39,9 +40,15 @@ func (d *Clock) Add(in Keyed, name string, clock Keyed, opts ...dataflow.Option)
 	})...)
 }
 
+// Admission returns that of the rows.
+func (d *Clock) Admission() Admission {
+	return Admission{prepare: AdmitAll.prepare, whole: append([]*expr.Expr{}, d.Columns...)}
+}
+
 func (d *Clock) newProcessor() *clockTerms {
 	p := &clockTerms{
-		Clock: d, shown: dataflow.NewValue[timedRow]("rows", query(d.Query)), values: make([]row.Value, 1+len(d.Columns)),
+		Clock: d, shown: dataflow.NewValue[timedRow]("rows", query(d.Query)),
+		flawed: dataflow.NewValue[row.Row](flawsState), values: make([]row.Value, 1+len(d.Columns)),
 	}
 	slot := func(id expr.ID) int { // the clock is in slot 0
 		return 1 + slices.IndexFunc(d.Columns, func(c *expr.Expr) bool { return c.Column == id })
@@ -56,6 +63,7 @@ type clockTerms struct {
 	*Clock
 	visitor
 	shown      dataflow.Value[timedRow]
+	flawed     dataflow.Value[row.Row] // the row in full, if its key is blank
 	now        operator.Timestamp
 	evals      []expr.Eval
 	predictors []*motion.Predictor
@@ -77,15 +85,32 @@ func (p *clockTerms) ProcessLeft(c *context, in Change) error {
 	case p.reason == listing:
 		p.emit(c, r.Terms, r.Weight)
 		return nil
-	case p.reason == settling || r.Weight == 0:
+	case p.reason == settling:
+		p.compute(c, &r)
+	case r.Weight == 0:
+		if in.Row.MayHaveFailed() {
+			check(p.flawed.Set(c, own(in.Row)))
+		}
 		p.compute(c, &r)
 	}
 	p.emit(c, r.Terms, in.Weight)
 	if r.Weight += in.Weight; r.Weight == 0 {
 		r.schedule(c, 0)
+		if c.Key().MayHaveFailed() {
+			check(p.flawed.Clear(c))
+		}
 		return p.shown.Clear(c)
 	}
 	return p.shown.Set(c, r)
+}
+
+// input returns the row of the key.
+func (p *clockTerms) input(c *context) row.Row {
+	r := row.Row(c.Key().At(0).S)
+	if r.MayHaveFailed() {
+		return cmp.Or(must(p.flawed.Get(c)), r)
+	}
+	return r
 }
 
 // ProcessRight implements [dataflow.CoProcessor]. The clock has no records.
@@ -103,7 +128,7 @@ func (p *clockTerms) OnTimer(c *context, _ time.Time) error {
 func (p *clockTerms) compute(c *context, r *timedRow) {
 	now := p.now.Time().UnixMicro()
 	p.values[0] = row.Value{Kind: row.Timestamptz, N: now}
-	row.Row(c.Key().At(0).S).Decode(p.values[1:])
+	p.input(c).Decode(p.values[1:])
 
 	b := p.buf[:0]
 	problem := fault.Try(func() {
@@ -145,7 +170,7 @@ func (r *timedRow) schedule(c *context, due int64) {
 
 func (p *clockTerms) emit(c *context, terms row.Row, weight int64) {
 	if weight != 0 {
-		c.Emit(Change{p.rows.Concat(row.Row(c.Key().At(0).S), terms), weight})
+		c.Emit(Change{p.rows.Concat(p.input(c), terms), weight})
 	}
 }
 
@@ -176,6 +201,9 @@ func (o *ticking) Process(port int, b operator.Batch, out operator.Outbox) error
 
 // Barrier implements [operator.Barrierer].
 func (o *ticking) Barrier(out operator.Outbox) error {
+	if err := o.dropFlawed(o, out); err != nil {
+		return err
+	}
 	latest, now := o.rt.CommitClock.Latest(), o.rt.CommitClock.Next()
 	o.terms.now, o.isRequested = now, false
 	if now == latest || o.hasFinished {

@@ -90,7 +90,7 @@ func (o *deferring) Process(port int, in operator.Batch, out operator.Outbox) er
 	}
 
 	o.isOpen = true
-	o.failures.take(b)
+	o.screen(port, b)
 	limit := entries * perEntry / len(o.rt.State.Owned())
 	for i, key := range b.Keys {
 		g := o.groupOf(b.Hashes[i])
@@ -139,6 +139,9 @@ func (o *deferring) CatchUp(out operator.Outbox) (more bool, err error) {
 
 // Barrier implements [operator.Barrierer].
 func (o *deferring) Barrier(out operator.Outbox) error {
+	if err := o.dropFlawed(o, out); err != nil {
+		return err
+	}
 	if !o.mayDefer && !o.hasBacklog() {
 		return o.visiting.Barrier(out)
 	}

@@ -9,7 +9,8 @@ import (
 
 // A row that fails in a relation with retractions may be taken back: by the other side of a join, by the rest of a
 // load, or by a correction in its source. So a calc emits the failure with the weight of the row, and the next step
-// with state adds these weights up. A failure counts if it is still there at a complete barrier.
+// with state adds these weights up. A failure counts if it is still there at a complete barrier. Most errors first go
+// on in flawed rows, and become failures only if a result needs them; see flaw.go.
 
 // failureTag begins the key and the row of a record that is a failure. It reads as NULL, but no value has it.
 const failureTag row.Row = "\xe0"
@@ -24,10 +25,8 @@ type failure struct {
 	Weight  int64
 }
 
-// encode returns the row of the record for a failure of a calc. Only the calc and its input identify the failure,
-// because the texts change with the layout of the script.
-func (f failure) encode(calc string, in row.Row) row.Row {
-	key := failureTag + row.Of(row.TextOf(calc)) + in
+// encode returns the row of the record for a failure with a key.
+func (f failure) encode(key row.Row) row.Row {
 	return failureTag + row.Of(row.Value{Kind: row.Bytea, S: string(key)}, row.TextOf(f.Place), row.TextOf(f.Cause),
 		row.TextOf(f.Columns))
 }
@@ -60,22 +59,6 @@ func (f *failures) open(b *state.Backend) (err error) {
 	return err
 }
 
-// take removes the failures from a batch, and adds them up.
-func (f *failures) take(b *keyedBatch) {
-	n := 0
-	for i, key := range b.Keys {
-		if isFailure(key) {
-			f.add(key, b.Hashes[i], decodeFailure(b.Values[i]))
-			continue
-		}
-		if n < i {
-			b.Keys[n], b.Hashes[n], b.Values[n], b.Times[n] = key, b.Hashes[i], b.Values[i], b.Times[i]
-		}
-		n++
-	}
-	b.Keys, b.Hashes, b.Values, b.Times = b.Keys[:n], b.Hashes[:n], b.Values[:n], b.Times[:n]
-}
-
 func (f *failures) add(key row.Row, hash uint64, x failure) {
 	if old := f.table.Get(key, hash); old != nil {
 		x.Weight += old.Weight
@@ -86,6 +69,15 @@ func (f *failures) add(key row.Row, hash uint64, x failure) {
 	}
 	f.table.Put(key, hash, &x)
 	f.isUnchecked = f.isUnchecked || x.Weight < 0
+}
+
+// retract takes a weight from a failure, if there is one.
+func (f *failures) retract(key row.Row, weight int64) {
+	if old := f.table.Get(key, Hash(key)); old != nil {
+		x := *old
+		x.Weight = -weight
+		f.add(key, Hash(key), x)
+	}
 }
 
 // audit returns the rows that fail. With drops it forgets them instead, and returns their number.

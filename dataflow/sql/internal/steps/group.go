@@ -8,7 +8,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
-// A Group describes the step that aggregates. Its rows have the key, the results, and a problem; see [Check].
+// A Group describes the step that aggregates. Its rows have the key, the results, and a [Problem].
 type Group struct {
 	Query      string
 	Aggregates *Aggregates
@@ -20,10 +20,14 @@ type Group struct {
 // Add adds the step.
 func (d *Group) Add(in Keyed, name string, opts ...dataflow.Option) Stream {
 	return dataflow.Process(in, name, func() *group {
-		return &group{
+		g := &group{
 			Group: d, visitor: visitor{hasRoot: d.IsGlobal}, accumulator: d.Aggregates.newAccumulator(),
 			groups: dataflow.NewValue[*totals]("groups", query(d.Query)),
 		}
+		if d.Aggregates.retracts {
+			g.flaws = newTree(flawsState)
+		}
+		return g
 	}, deferredIf(d.Defers, opts)...)
 }
 
@@ -32,8 +36,14 @@ type group struct {
 	visitor
 	accumulator
 	groups dataflow.Value[*totals]
-	rows   row.Builder
+	// flaws has the failed inputs behind the prefixes of their calls, and the doubts behind doubtPrefix. It is nil if
+	// rows only append.
+	flaws *tree
+	rows  row.Builder
 }
+
+// doubtPrefix follows the prefixes of all calls.
+const doubtPrefix = "\xff\xff"
 
 type totals struct {
 	Weight    int64
@@ -63,8 +73,30 @@ func (g *group) Process(c *context, in Change) error {
 		g.touch(c.Key())
 	}
 	t.Weight += in.Weight
-	g.accumulate(c, t.Accs, in.Row, in.Weight)
+	if in.Row.MayHaveFailed() {
+		g.accumulateFlawed(c, t.Accs, in)
+	} else {
+		g.accumulate(c, t.Accs, in.Row, in.Weight)
+	}
 	return g.groups.Set(c, t)
+}
+
+// accumulateFlawed adds a row to the calls that can take it, and notes why the others cannot.
+func (g *group) accumulateFlawed(c *context, accs []aggregate.Acc, in Change) {
+	doubt := doubtOf(in.Row.Decode(g.values))
+	if isFailed(doubt) {
+		g.flaws.put(c, cell{key: doubtPrefix + doubt.S, weight: in.Weight})
+	}
+	for i := range g.calls {
+		call := &g.calls[i]
+		switch v := call.failedInput(g.values); {
+		case isFailed(doubt) && call.Name != Sample:
+		case isFailed(v):
+			g.flaws.put(c, cell{key: call.prefix + v.S, weight: in.Weight})
+		default:
+			g.addTo(c, call, &accs[i], in.Weight)
+		}
+	}
 }
 
 func (g *group) settle(c *context, t *totals) error {
@@ -85,9 +117,31 @@ func (g *group) settle(c *context, t *totals) error {
 }
 
 func (g *group) results(c *context, t *totals) row.Row {
+	if g.flaws != nil && g.flaws.root(c).Weight != 0 {
+		return g.flawedResults(c, t)
+	}
 	return g.rows.End(g.appendResults(g.rows.Begin(), func(i int) row.Value {
 		return g.result(c, &g.calls[i], t.Accs[i])
 	}))
+}
+
+// flawedResults is results for a group with flawed rows. It is in doubt itself if all its rows are.
+func (g *group) flawedResults(c *context, t *totals) row.Row {
+	doubt := g.flaws.firstFailed(c, doubtPrefix)
+	results := row.Row(g.appendResults(nil, func(i int) row.Value {
+		call := &g.calls[i]
+		if isFailed(doubt) && call.Name != Sample {
+			return doubt
+		}
+		if v := g.flaws.firstFailed(c, call.prefix); isFailed(v) {
+			return v
+		}
+		return g.result(c, call, t.Accs[i])
+	}))
+	if doubtful := g.flaws.root(c).Weight - g.flaws.rank(c, doubtPrefix); !g.IsGlobal && doubtful == t.Weight {
+		results += doubtFor(doubt)
+	}
+	return results
 }
 
 func (g *group) emit(c *context, results row.Row, weight int64) {

@@ -13,7 +13,7 @@ import (
 )
 
 // A Join describes the step that joins two relations. Its rows have the left columns, then the right ones or the mark,
-// and a problem if there is a condition; see [Check].
+// and a [Problem] if there is a condition.
 type Join struct {
 	Query   string
 	Kind    rel.JoinKind
@@ -25,6 +25,30 @@ type Join struct {
 	MatchesNull []bool
 	// Cond is the condition besides equal keys, or nil.
 	Cond *expr.Expr
+	// IsLookup says that a left row has at most one match.
+	IsLookup bool
+}
+
+// Admission returns that of a side.
+//
+// A row with a failed key could match any other. If the other side is outer, it would put all those in doubt, and so is
+// not admitted. Otherwise it is emitted with failed values for that side.
+//
+// A row in doubt may also stand for the NULLs of an outer join, so all its values fail. In a lookup the left row is in
+// the result either way, and gets no doubt.
+func (d *Join) Admission(side int) Admission {
+	return Admission{takesSpares: !d.isOuter(1 - side), prepare: func(r *flawed) bool {
+		if !d.isOuter(1 - side) {
+			return true
+		}
+		if isFailed(r.doubt) && d.Kind != rel.Mark {
+			fill(r.values, r.doubt)
+			if d.Kind == rel.Left && d.IsLookup {
+				r.doubt = row.Value{}
+			}
+		}
+		return r.hasKey()
+	}}
 }
 
 // isOuter reports whether the result has the rows of a side that match nothing.
@@ -72,6 +96,8 @@ func (d *Join) Add(left Keyed, name string, right Keyed, opts ...dataflow.Option
 		}
 		if d.Cond != nil {
 			j.cond = newEvaluator(d.Cond, slices.Concat(d.Columns[:]...))
+		} else if d.Kind == rel.Mark && !d.Appends[1] {
+			j.doubts = newTree(flawsState)
 		}
 		return j
 	}, deferredIf(d.IsPacked, opts)...)
@@ -85,6 +111,7 @@ type join struct {
 	visitor
 	sides   [2]side
 	cond    *evaluator
+	doubts  *tree // has those of the right rows, in place of these, for a mark without a condition; or is nil
 	padding [2]row.Row
 	rows    row.Builder
 }
@@ -152,11 +179,21 @@ func (j *join) ProcessRight(c *context, in Change) error {
 
 func (j *join) change(c *context, this int, in Change) {
 	e, other := entry{Row: in.Row, Weight: in.Weight}, 1-this
+	if hasFailedKey(c) {
+		j.sides[this].add(c, e) // for a fill
+		j.unknown(c, this, e)
+		return
+	}
 	if !j.mayMatch(c.Key()) {
 		if j.isOuter(this) {
 			j.sides[this].add(c, e) // for a fill
 			j.alone(c, this, e, 0)
 		}
+		return
+	}
+
+	if this == 1 && j.doubts != nil && isFailed(doubtOf(in.Row)) {
+		j.changeDoubts(c, in)
 		return
 	}
 
@@ -193,6 +230,49 @@ func (j *join) change(c *context, this int, in Change) {
 
 var marks = map[bool]row.Row{false: row.Of(row.BoolOf(false)), true: row.Of(row.BoolOf(true))}
 
+func hasFailedKey(c *context) bool {
+	return c.Key().MayHaveFailed() && slices.ContainsFunc(c.Key().Values(), isFailed)
+}
+
+// unknown emits an entry whose key has failed.
+func (j *join) unknown(c *context, this int, e entry) {
+	width := len(j.Columns[1-this])
+	if j.Kind == rel.Mark {
+		width = 1
+	}
+	var pair [2]row.Row
+	pair[this], pair[1-this] = e.Row, row.Of(slices.Repeat([]row.Value{doubtOf(e.Row)}, width)...)
+	j.emit(c, pair, nil, e.Weight)
+}
+
+// mark returns the mark of a left row. Without a match it is the first of the doubts, if there are any.
+func (j *join) mark(c *context, matches int64) row.Row {
+	if matches == 0 && j.doubts != nil {
+		if v := j.doubts.firstFailed(c, ""); isFailed(v) {
+			return row.Of(v)
+		}
+	}
+	return marks[matches != 0]
+}
+
+// changeDoubts is change for a right row that belongs in doubts.
+func (j *join) changeDoubts(c *context, in Change) {
+	var matches int64
+	j.sides[1].each(c, func(o entry) int64 {
+		matches += o.Weight
+		return o.Matches
+	})
+	before := j.mark(c, matches)
+	j.doubts.put(c, cell{key: doubtOf(in.Row).S, weight: in.Weight})
+	if after := j.mark(c, matches); after != before {
+		j.sides[0].each(c, func(e entry) int64 {
+			j.emit(c, [2]row.Row{e.Row, before}, nil, -e.Weight)
+			j.emit(c, [2]row.Row{e.Row, after}, nil, e.Weight)
+			return e.Matches
+		})
+	}
+}
+
 // pair emits an entry of one side with one of the other if they match, and reports whether they do.
 func (j *join) pair(c *context, this int, e, o entry) (matches bool) {
 	var pair [2]row.Row
@@ -202,6 +282,9 @@ func (j *join) pair(c *context, this int, e, o entry) (matches bool) {
 		var v row.Value
 		v, problem = j.cond.of(pair[0], pair[1])
 		matches = v.IsTrue()
+		if j.Kind == rel.Mark && (matches || problem != nil) && isFailed(doubtOf(pair[1])) {
+			matches, problem = false, &fault.Error{Err: row.Unknown{Value: doubtOf(pair[1])}}
+		}
 	}
 	if problem != nil && j.Kind == rel.Mark {
 		pair[1] = marks[false]
@@ -217,7 +300,7 @@ func (j *join) alone(c *context, this int, e entry, matches int64) {
 	switch pair := j.padding; {
 	case !j.isOuter(this):
 	case j.Kind == rel.Mark:
-		j.emit(c, [2]row.Row{e.Row, marks[matches != 0]}, nil, e.Weight)
+		j.emit(c, [2]row.Row{e.Row, j.mark(c, matches)}, nil, e.Weight)
 	case matches == 0:
 		pair[this] = e.Row
 		j.emit(c, pair, nil, e.Weight)
@@ -229,6 +312,15 @@ func (j *join) emit(c *context, pair [2]row.Row, problem *fault.Error, weight in
 }
 
 func (j *join) list(c *context) {
+	if hasFailedKey(c) {
+		for i, s := range j.sides {
+			s.each(c, func(e entry) int64 {
+				j.unknown(c, i, e)
+				return e.Matches
+			})
+		}
+		return
+	}
 	mayMatch, left := j.mayMatch(c.Key()), int64(0)
 	j.sides[0].each(c, func(e entry) int64 {
 		matches := int64(0)

@@ -12,7 +12,7 @@ import (
 
 // An Over describes the step of window functions by event time. Its input begins with the values of the order, of which
 // the first is the event time, and goes on with the inputs of the aggregates. Its rows have the rest, the results, and
-// a problem; see [Check].
+// a [Problem].
 type Over struct {
 	Query      string
 	Order      []rel.Sort

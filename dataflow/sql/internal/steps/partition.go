@@ -87,10 +87,13 @@ func (p *partition) Process(c *context, in Change) error {
 
 func (p *partition) settle(c *context) error {
 	var sorted analytic.Partition
-	previous := ""
+	previous, failed := "", make([]row.Value, len(p.calls))
 	for key, r := range p.members.All(c) {
 		if r.Weight < 0 {
 			return errNegative
+		}
+		if in := row.Row(key[r.Cut:]); r.Weight > 0 && in.MayHaveFailed() {
+			p.noteFlaws(failed, in)
 		}
 		for range r.Weight {
 			sorted.Add(row.Row(key[r.Cut:]), key[:r.PeerCut] == previous)
@@ -99,7 +102,11 @@ func (p *partition) settle(c *context) error {
 	}
 	results := make([]func(int) row.Value, len(p.calls))
 	for i, call := range p.calls {
-		results[i] = sorted.Results(call)
+		if isFailed(failed[i]) {
+			results[i] = func(int) row.Value { return failed[i] }
+		} else {
+			results[i] = sorted.Results(call)
+		}
 	}
 
 	n := 0
@@ -115,6 +122,14 @@ func (p *partition) settle(c *context) error {
 		return p.isChanged.Clear(c)
 	}
 	return p.isChanged.Set(c, false)
+}
+
+// noteFlaws sets the failed value of each call that has none, and cannot take a row.
+func (p *partition) noteFlaws(failed []row.Value, in row.Row) {
+	doubt := doubtOf(own(in).Decode(p.values))
+	for i, call := range p.Aggregates.calls {
+		failed[i] = firstFailed(failed[i], doubt, call.failedInput(p.values[len(p.Order):]))
+	}
 }
 
 // update gives a row its new results.

@@ -29,6 +29,14 @@ func (d *Threshold) Add(rows Keyed, name string, bounds Keyed, opts ...dataflow.
 	}, visited(opts)...)
 }
 
+// Admission returns that of both inputs. A row whose first value has failed is in doubt.
+func (d *Threshold) Admission() Admission {
+	return Admission{prepare: func(r *flawed) bool {
+		r.doubtIf(r.values[0])
+		return r.hasKey()
+	}}
+}
+
 // A threshold sorts so that the rows which pass come last. It stores a row as the sort key of its value, a zero, and
 // its columns. A bound is a sort key and a byte, which puts it before or behind the rows with an equal value.
 //
@@ -47,15 +55,33 @@ type cutoff struct {
 	IsChanged bool   // since then
 }
 
-// behindAll is greater than all sort keys.
-const behindAll = "\xff"
+const (
+	// inDoubt begins a bound that has a doubt, which follows. All rows pass it, and get that doubt.
+	inDoubt = "\x00"
+	// failedKey is the sort key of a failed value, which passes each bound.
+	failedKey = "\xfe"
+	// behindAll is greater than all sort keys.
+	behindAll = "\xff"
+)
 
 func (x cutoff) from() string { return cmp.Or(x.Bound, behindAll) }
+
+// doubtAt returns the encoded doubt of a bound, or "".
+func doubtAt(bound string) row.Row {
+	if doubt, ok := strings.CutPrefix(bound, inDoubt); ok {
+		return row.Row(doubt)
+	}
+	return ""
+}
 
 // setKey sets buf to the sort key of a row's first value, and returns the others. It reports whether the row can match.
 func (t *threshold) setKey(c *context, r row.Row) (rest row.Row, ok bool) {
 	v, rest := r.Next()
-	t.buf = row.AppendOrder(t.buf[:0], v, t.Op[0] == '<', false)
+	if isFailed(v) {
+		t.buf = append(t.buf[:0], failedKey...)
+	} else {
+		t.buf = row.AppendOrder(t.buf[:0], v, t.Op[0] == '<', false)
+	}
 	return rest, !v.IsNull() && mayMatch(c.Key(), t.MatchesNull)
 }
 
@@ -76,19 +102,21 @@ func (t *threshold) ProcessLeft(c *context, in Change) error {
 	t.buf = append(append(t.buf, 0), rest...)
 	t.all.put(c, cell{text(t.buf), in.Weight, int64(len(t.buf) - len(rest))})
 	if text(t.buf) >= from {
-		c.Emit(Change{rest, in.Weight})
+		c.Emit(Change{rest + doubtAt(from), in.Weight})
 	}
 	return nil
 }
 
 // ProcessRight implements [dataflow.CoProcessor].
 func (t *threshold) ProcessRight(c *context, in Change) error {
-	if _, ok := t.setKey(c, in.Row); !ok {
+	switch doubt, ok := t.setKey(c, in.Row); {
+	case !ok:
 		return nil
-	}
-	if t.Op == "<" || t.Op == ">" {
+	case doubt != "":
+		t.buf = append(append(t.buf[:0], inDoubt...), doubt...)
+	case t.Op == "<" || t.Op == ">":
 		t.buf = append(t.buf, 1)
-	} else {
+	default:
 		t.buf = append(t.buf, 0)
 	}
 	t.bounds.put(c, cell{key: text(t.buf), weight: in.Weight})
@@ -107,11 +135,15 @@ func (t *threshold) settle(c *context, before string) error {
 			t.err = errNegative
 		}
 		now.Bound = strings.Clone(x.key)
-		return true
+		return doubtAt(x.key) == ""
 	})
-	if now.from() < before {
+	switch {
+	case doubtAt(now.from()) != doubtAt(before):
+		t.emit(c, before, behindAll, -1)
+		t.emit(c, now.from(), behindAll, 1)
+	case now.from() < before:
 		t.emit(c, now.from(), before, 1)
-	} else {
+	default:
 		t.emit(c, before, now.from(), -1)
 	}
 	if now.Bound == "" {
@@ -124,7 +156,7 @@ func (t *threshold) settle(c *context, before string) error {
 func (t *threshold) emit(c *context, from, to string, sign int64) {
 	t.all.walk(c, t.all.root(c).Page, from, func(x cell) bool {
 		if x.key < to {
-			c.Emit(Change{t.rows.End(append(t.rows.Begin(), x.key[x.note:]...)), sign * x.weight})
+			c.Emit(Change{t.rows.End(append(t.rows.Begin(), x.key[x.note:]...)) + doubtAt(from), sign * x.weight})
 		}
 		return x.key < to
 	})

@@ -1,6 +1,7 @@
 package steps
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -67,6 +68,9 @@ type item struct {
 	Weight int64
 }
 
+// doubt returns the doubt of the row, or NULL. A row in doubt ends its ranking, and stands for all rows from it on.
+func (it item) doubt() row.Value { return doubtOf(row.Row(it.Key[it.Cut:])) }
+
 func (r ranking) appendItems(to []item) []item {
 	for rest := r.Items; rest != ""; {
 		var v [3]row.Value
@@ -94,6 +98,10 @@ func (t *top) Process(c *context, in Change) error {
 	rest := in.Row.Decode(t.values)
 	t.buf = appendOrder(t.buf[:0], t.Order, t.values)
 	cut, matters := len(t.buf), best.Last == "" || text(t.buf) <= best.Last
+	if isFailed(doubtOf(rest)) { // it goes first
+		t.buf = append(t.buf[:0], make([]byte, len(t.Order)+len(rest))...)
+		cut, matters = len(t.buf), true
+	}
 	t.buf = append(t.buf, rest...)
 	if !t.Appends {
 		t.all.add(c, text(t.buf), placed{in.Weight, cut})
@@ -162,6 +170,10 @@ func (t *top) rank(c *context, best ranking) (isFull bool) {
 		if rank > t.Limit {
 			return false
 		}
+		if isFailed(it.doubt()) {
+			t.now, r.rank = append(t.now, item{it.Key, it.Cut, 1}), t.Limit
+			return false
+		}
 		if t.Rank == "row_number" {
 			it.Weight = min(it.Weight, t.Limit-rank+1)
 		}
@@ -224,6 +236,9 @@ type run struct{ rank, count int64 }
 
 func (t *top) runOf(r *ranker, it item) run {
 	x := run{r.next(t.Rank, it), it.Weight}
+	if isFailed(it.doubt()) {
+		return run{count: 1}
+	}
 	if hidden := t.Offset - x.rank + 1; hidden > 0 && t.Rank == "row_number" {
 		x = run{t.Offset + 1, max(x.count-hidden, 0)}
 	} else if hidden > 0 {
@@ -259,7 +274,7 @@ func (t *top) emitRun(c *context, it item, x run, weight int64, at time.Time) {
 	for range x.count {
 		b := append(t.rows.Begin(), it.Key[it.Cut:]...)
 		if t.ShowsRank {
-			b = row.Append(b, row.IntOf(x.rank))
+			b = row.Append(b, cmp.Or(it.doubt(), row.IntOf(x.rank)))
 		}
 		c.EmitAt(Change{t.rows.End(b), weight}, at)
 		if t.Rank == "row_number" {

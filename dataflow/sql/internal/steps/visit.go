@@ -1,7 +1,9 @@
 package steps
 
 import (
+	"errors"
 	"slices"
+	"strings"
 	"time"
 	"unsafe"
 
@@ -91,6 +93,7 @@ type visiting struct {
 	pool     operator.Shape
 	rt       *operator.Runtime
 	failures failures
+	entrance entrance
 }
 
 // OpenState implements [operator.Stateful].
@@ -98,7 +101,20 @@ func (o *visiting) OpenState(b *state.Backend) error {
 	if err := o.Operator.OpenState(b); err != nil {
 		return err
 	}
-	return o.failures.open(b)
+	return o.openErrors(b)
+}
+
+// flawsState begins the names of the states in which processors keep failed values.
+const flawsState = "flaws"
+
+// openErrors opens the states for errors, and hides them from users.
+func (o *visiting) openErrors(b *state.Backend) error {
+	for _, t := range b.Tables() {
+		if strings.HasPrefix(t.Name(), flawsState) {
+			t.Presenter().Hidden = true
+		}
+	}
+	return errors.Join(o.failures.open(b), o.entrance.open(b))
 }
 
 // Open implements [operator.Opener].
@@ -108,7 +124,7 @@ func (o *visiting) Open(rt *operator.Runtime) error {
 		return err
 	}
 	regroup := func([]int) {
-		o.failures.isUnchecked = true
+		o.failures.isUnchecked, o.entrance.isUnchecked = true, true
 		if o.entries(o.v.pending) > 0 {
 			o.v.unlist()
 		}
@@ -117,7 +133,7 @@ func (o *visiting) Open(rt *operator.Runtime) error {
 		Add: regroup, Remove: func(groups []int, _ func(uint64) bool) { regroup(groups) },
 		Memory: func() int64 { return o.v.bytes },
 	})
-	return o.failures.open(rt.State)
+	return o.openErrors(rt.State)
 }
 
 // entries returns the number of entries of a state, or 0 if the step has none of that name.
@@ -135,15 +151,48 @@ const maxListed = 16 << 20
 
 // Process implements [operator.Operator].
 func (o *visiting) Process(port int, b operator.Batch, out operator.Outbox) error {
-	o.failures.take(b.(*keyedBatch))
+	o.screen(port, b.(*keyedBatch))
 	if o.v.bytes > maxListed || o.rt.State.IsCrowdedBy(o.v.bytes) {
 		o.v.unlist()
 	}
 	return o.Operator.Process(port, b, out)
 }
 
+// screen takes the failures and the tickets out of a batch, and adds them up.
+func (o *visiting) screen(port int, b *keyedBatch) {
+	n := 0
+	for i, key := range b.Keys {
+		if hasTicket(b.Values[i].Row) {
+			if b.Values[i] = o.entrance.enter(port, key, b.Values[i]); b.Values[i].Weight == 0 {
+				continue
+			}
+		} else if isFailure(key) {
+			o.failures.add(key, b.Hashes[i], decodeFailure(b.Values[i]))
+			continue
+		}
+		if n < i {
+			b.Keys[n], b.Hashes[n], b.Values[n], b.Times[n] = key, b.Hashes[i], b.Values[i], b.Times[i]
+		}
+		n++
+	}
+	b.Keys, b.Hashes, b.Values, b.Times = b.Keys[:n], b.Hashes[:n], b.Values[:n], b.Times[:n]
+}
+
+// dropFlawed drops the rows that have entered despite errors, if the script now says so. Op is the whole operator.
+func (o *visiting) dropFlawed(op operator.Operator, out operator.Outbox) error {
+	if !o.v.drops {
+		return nil
+	}
+	dropped, err := o.entrance.expel(o.pool, func(port int, b *keyedBatch) error { return op.Process(port, b, out) })
+	if dropped > 0 {
+		o.rt.Count("dropped", int(dropped))
+	}
+	return err
+}
+
 // Audit implements [operator.Auditor].
 func (o *visiting) Audit() operator.BadRows {
+	o.entrance.audit(&o.failures)
 	bad, dropped := o.failures.audit(o.v.drops)
 	if dropped > 0 {
 		o.rt.Count("dropped", int(dropped))
@@ -160,6 +209,9 @@ func (o *visiting) Audit() operator.BadRows {
 
 // Barrier implements [operator.Barrierer].
 func (o *visiting) Barrier(out operator.Outbox) error {
+	if err := o.dropFlawed(o, out); err != nil {
+		return err
+	}
 	v, b := o.v, o.rt.State
 	keys, isUnlisted := v.changed, v.isUnlisted
 	v.changed, v.bytes, v.isUnlisted = nil, 0, false
