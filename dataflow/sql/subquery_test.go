@@ -101,9 +101,8 @@ func TestFunctionsAreRefusedAtTheirCalls(t *testing.T) {
 		"SET search_path = other RETURN a":               "SET search_path",
 		"RETURN f(a)":                                    "recursion",
 		"LANGUAGE plpgsql AS 'BEGIN LOOP END LOOP; END'": "LOOP at",
-		"LANGUAGE plpgsql AS 'BEGIN RETURN a; EXCEPTION WHEN others THEN RETURN 0; END'": "EXCEPTION at",
-		"LANGUAGE plpgsql AS 'BEGIN SELECT v INTO STRICT a FROM t; RETURN a; END'":       "STRICT at",
-		"LANGUAGE plpgsql AS 'BEGIN IF a > 0'":                                           "the end at",
+		"LANGUAGE plpgsql AS 'BEGIN SELECT v INTO STRICT a FROM t; RETURN a; END'": "STRICT at",
+		"LANGUAGE plpgsql AS 'BEGIN IF a > 0'":                                     "the end at",
 
 		"LANGUAGE plpgsql AS 'BEGIN " + strings.Repeat("IF a > 0 THEN a := a + a; END IF;", 40) + "END'": "too large",
 	} {

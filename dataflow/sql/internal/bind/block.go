@@ -25,6 +25,9 @@ type block struct {
 
 	variables map[expr.ID]*expr.Expr // the values of the columns, in the outermost block of a function
 	inputs    []*expr.Expr           // the arguments of that function
+	catcher   *catcher               // the innermost of its blocks with handlers; may be nil
+	isCaught  bool                   // a caller has such a block
+	result    *expr.Expr             // the column of its OUT parameter; may be nil
 	phrases   []phrase
 
 	references func() map[reference]bool // the query's references that may be whole rows

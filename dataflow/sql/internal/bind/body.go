@@ -1,7 +1,8 @@
 package bind
 
 import (
-	"maps"
+	"cmp"
+	"errors"
 	"slices"
 	"strings"
 
@@ -22,6 +23,9 @@ type statement struct {
 	variable        string
 	typeName        *ast.TypeName
 	then, otherwise []statement
+	handlers        []handler
+	err             *fault.Error
+	apply           func()
 }
 
 type statementKind int
@@ -33,6 +37,10 @@ const (
 	assignment                       // variable := query, or SELECT INTO
 	branch                           // IF query THEN then ELSE otherwise
 	noCase                           // the end of a CASE without ELSE, which fails
+	evaluation                       // PERFORM query, or an argument of RAISE
+	raise                            // RAISE EXCEPTION with err
+	nested                           // DECLARE otherwise BEGIN then EXCEPTION handlers END
+	transition                       // the start or the end of such a block, which apply notes
 )
 
 // bodyOf parses the body of a function. It has at least one statement.
@@ -124,50 +132,118 @@ func shift(m protoreflect.Message, offset int) {
 // that was last assigned to it, so each side of a branch gets a copy of the statements behind it.
 func (b *block) run(all []statement, guard []*expr.Expr, result row.Type) *expr.Expr {
 	for i, s := range all {
-		value := func(t row.Type) *expr.Expr {
-			e := b.charge(b.x.Cast(b.firstValue(s.query), t, expr.Assignment), b.start)
-			b.attach(b.when(guard, e))
-			return e
-		}
+		rest := func() *expr.Expr { return b.run(all[i+1:], guard, result) }
 		switch s.kind {
-		case returnQuery, returnValue:
-			return value(result)
+		case returnQuery:
+			return b.value(s, result, guard)
+		case returnValue:
+			return b.runReturn(s, guard, result)
 		case declaration:
-			b.declare(s.variable, null(b.x.Type(s.typeName)))
+			b.declare(s.variable, b.variable(null(b.x.Type(s.typeName))))
 		case assignment:
 			column := pick(b.columns, s.variable, b.at(s.query))
 			if column == nil {
 				fault.Refuse(b.at(s.query), "an assignment to "+s.variable, "DECLARE a variable, and RETURN it")
 			}
-			b.variables[column.Column] = value(column.Type)
+			e := b.value(s, column.Type, guard)
+			if !b.isCatching {
+				b.variables[column.Column] = e
+				continue
+			}
+			return b.attempt(e, func() *expr.Expr {
+				b.variables[column.Column] = b.variable(e)
+				return rest()
+			}, guard, result)
 		case branch:
-			return b.runBranch(s, value(boolType), all[i+1:], guard, result)
+			test := b.value(s, boolType, guard)
+			choose := func() *expr.Expr { return b.runBranch(s, test, all[i+1:], guard, result) }
+			if b.catcher == nil {
+				return choose()
+			}
+			return b.attempt(test, choose, guard, result)
+		case evaluation:
+			return b.attempt(b.value(s, row.Type{}, guard), rest, guard, result)
+		case raise:
+			return b.attempt(expr.Raise(s.err, result), nil, guard, result)
+		case nested:
+			return b.run(b.nest(s, all[i+1:]), guard, result)
+		case transition:
+			s.apply()
 		case noCase:
-			return failing("no branch of CASE applies; add ELSE", result, b.start)
+			err := row.WithStates(errors.New("no branch of CASE applies; add ELSE"), caseNotFound)
+			return b.attempt(failing(err, result, b.start), nil, guard, result)
 		}
 	}
-	return failing("the function has ended without RETURN; add one", result, b.start)
+	return b.runReturn(statement{}, guard, result)
+}
+
+// value binds the expression of a statement, and converts it to a type unless that is zero.
+func (b *block) value(s statement, t row.Type, guard []*expr.Expr) (e *expr.Expr) {
+	bind := func() *expr.Expr { return b.charge(b.converted(b.firstValue(s.query), t, s), b.start) }
+	isCovered := b.catcher != nil || b.isCaught
+	if isCovered {
+		e = b.caughtValue(bind, cmp.Or(t, textType))
+	} else {
+		e = b.uncaughtValue(bind)
+	}
+	before := b.node
+	if b.attach(b.when(guard, e)); b.node != before && isCovered {
+		fault.Refuse(b.at(s.query), "catching the errors of a query", "run the query before the block with EXCEPTION")
+	}
+	return e
+}
+
+// converted casts a value for a statement. Where an assignment has no cast, PL/pgSQL reads the text of the value.
+func (b *block) converted(e *expr.Expr, t row.Type, s statement) *expr.Expr {
+	if t == (row.Type{}) {
+		return e
+	}
+	try := func() { b.x.Cast(expr.Column(1, e.Type, e.At), t, expr.Assignment) }
+	if s.kind != returnQuery && fault.Try(try) != nil {
+		return b.x.Cast(b.x.Cast(e, textType, expr.Explicit), t, expr.Explicit)
+	}
+	return b.x.Cast(e, t, expr.Assignment)
+}
+
+// runReturn is run for a RETURN, which may have no value. PostgreSQL converts the value outside of all blocks.
+func (b *block) runReturn(s statement, guard []*expr.Expr, result row.Type) *expr.Expr {
+	switch {
+	case s.query == nil && b.result != nil:
+		return b.current(b.result)
+	case s.query == nil:
+		return failing(errors.New("the function has ended without RETURN; add one"), result, b.start)
+	case b.catcher == nil:
+		return b.value(s, result, guard)
+	}
+	e := b.value(s, row.Type{}, guard)
+	if e.Type.Bare() == result {
+		return b.attempt(e, nil, guard, result)
+	}
+	return b.attempt(e, func() *expr.Expr {
+		return b.caughtValue(func() *expr.Expr { return b.converted(e, result, s) }, result)
+	}, guard, result)
 }
 
 // runBranch is run for a branch with the value of its test, and the statements behind it.
 func (b *block) runBranch(s statement, test *expr.Expr, rest []statement, guard []*expr.Expr, t row.Type) *expr.Expr {
-	test, before := b.x.Call(expr.OpNotDistinct, b.start, test, rel.True), b.variables
+	test = b.x.Call(expr.OpNotDistinct, b.start, test, rel.True)
 	side := func(first []statement, cond *expr.Expr) *expr.Expr {
 		if cond.Op == expr.OpConst && !cond.Value.IsTrue() { // its constants may fail
 			return null(t)
 		}
-		b.variables = maps.Clone(before)
-		return b.run(slices.Concat(first, rest), append(slices.Clip(guard), cond), t)
+		return b.aside(func() *expr.Expr {
+			return b.run(slices.Concat(first, rest), append(slices.Clip(guard), cond), t)
+		})
 	}
 	then, otherwise := side(s.then, test), side(s.otherwise, b.x.Call(expr.OpNot, b.start, test))
 	return b.x.Call(expr.OpCase, b.start, test, then, otherwise)
 }
 
 // failing returns an expression that fails if it is computed.
-func failing(message string, t row.Type, at fault.Pos) *expr.Expr {
+func failing(err error, t row.Type, at fault.Pos) *expr.Expr {
 	return expr.Custom("fail", t, at, func([]expr.Eval) expr.Eval {
 		return func([]row.Value) row.Value {
-			fault.Throw(at, "%s", message)
+			fault.Check(at, err)
 			return row.Value{}
 		}
 	})

@@ -42,14 +42,15 @@ type Catalog struct {
 	Drops, IsBounded bool
 	Planner          int
 
-	tables    map[string]*table
-	views     map[string]*rel.View
-	functions map[string][]*function
-	types     expr.Types
-	inlined   int // parts of their bodies, in all calls
-	lastID    expr.ID
-	selects   int
-	hasBegun  bool // there has been a statement other than SET
+	tables     map[string]*table
+	views      map[string]*rel.View
+	functions  map[string][]*function
+	types      expr.Types
+	inlined    int  // parts of their bodies, in all calls
+	isCatching bool // errors of the function that is being bound may be caught
+	lastID     expr.ID
+	selects    int
+	hasBegun   bool // there has been a statement other than SET
 
 	schemas      map[string]string // of the tables and views whose names were written with one
 	unusedOrders []fault.Pos       // each ORDER BY that nothing has depended on so far

@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
 // A function is one that a script defines. A call is a copy of its body, so stored state follows changes of that. The
@@ -77,6 +78,11 @@ func (f *function) option(name string) *ast.DefElem {
 	return nil
 }
 
+func (f *function) isProcedural() bool {
+	d := f.option("language")
+	return d != nil && strings.EqualFold(valueOf(d), "plpgsql")
+}
+
 // activate refuses further calls of the function until done is called.
 func (f *function) activate() (done func()) {
 	if f.isActive {
@@ -118,7 +124,24 @@ func (c *Catalog) inBody(f *function, values []*expr.Expr, bind func(*block)) {
 // declare adds a parameter or a variable to the outermost block of a function.
 func (b *block) declare(name string, value *expr.Expr) {
 	column := b.column(value.Type, value.At)
-	b.columns, b.variables[column.Column] = append(b.columns, named{name, column}), value
+	others := slices.DeleteFunc(slices.Clone(b.columns), func(c named) bool { return c.name == name && name != "" })
+	b.columns, b.variables[column.Column] = append(others, named{name, column}), value
+}
+
+// declareResult adds the variables that PL/pgSQL has for a result: an OUT parameter, and $0 for a polymorphic type.
+func (b *block) declareResult(f *function, t row.Type) {
+	switch {
+	case !f.isProcedural():
+	case f.outputs != nil:
+		if i := slices.Index(f.inputs, f.outputs[0]); i >= 0 {
+			b.result = b.columns[i].Expr
+		} else {
+			b.declare(f.outputs[0].Name, b.variable(null(t)))
+			b.result = b.columns[len(b.columns)-1].Expr
+		}
+	case isPolymorphic(f.ReturnType):
+		b.declare("$0", b.variable(null(t)))
+	}
 }
 
 func (b *block) outermost() *block {
@@ -140,10 +163,15 @@ func (b *block) current(e *expr.Expr) *expr.Expr {
 // numbered returns the value of a parameter such as $1, or nil.
 func (b *block) numbered(p *ast.ParamRef) *expr.Expr {
 	o := b.outermost()
+	if o.variables != nil && p.Number == 0 {
+		if column := pick(o.columns, "$0", fault.Pos{}); column != nil {
+			return b.current(column)
+		}
+	}
 	if o.variables == nil || p.Number < 1 || int(p.Number) > len(o.aliases[0].columns) {
 		return nil
 	}
-	return b.current(o.columns[p.Number-1].Expr)
+	return b.current(o.aliases[0].columns[p.Number-1].Expr)
 }
 
 // present returns the conditions under which a function runs: if it is strict, that no argument is NULL.
@@ -182,7 +210,7 @@ func (b *block) inline(n *ast.Node) *expr.Expr {
 func (b *block) inlineScalar(f *function, args []*expr.Expr, at fault.Pos) *expr.Expr {
 	in := b.instantiate(f, args)
 	if in.node.Kind == rel.Unit {
-		return b.charge(rel.Substitute(in.value, in.params, args), at)
+		return b.charge(rel.Substitute(in.value, in.params, apply(args, b.variable)), at)
 	}
 	if b.allows&subqueries == 0 {
 		fault.Throw(at, "%s has a subquery, which cannot be in %s; call it in a query", f.name, b.clause)
@@ -195,21 +223,28 @@ func (b *block) inlineScalar(f *function, args []*expr.Expr, at fault.Pos) *expr
 
 // instantiate binds the body of a function that returns one value.
 func (c *Catalog) instantiate(f *function, args []*expr.Expr) *instance {
-	if f.expression != nil {
+	isCaught := c.isCatching // by a caller
+	if f.expression != nil && !isCaught {
 		return f.expression
 	}
+	defer func() { c.isCatching = isCaught }()
 	in := &instance{params: apply(args, func(e *expr.Expr) *expr.Expr { return c.column(e.Type.Bare(), e.At) })}
 	c.inBody(f, in.params, func(b *block) {
 		columns := c.resultOf(f, args)
 		if c.returnsRows(f) {
 			fault.Refuse(f.at, "a result of several columns outside of FROM", "call the function in FROM")
 		}
+		b.declareResult(f, columns[0].Type)
+		b.isCaught, c.isCatching = isCaught, isCaught || catches(f.body)
 		present := c.present(f, in.params)
 		in.value = c.when(present, b.run(f.body, present, columns[0].Type))
+		if c.isCatching && f.isProcedural() {
+			in.value = expr.After(in.params, in.value)
+		}
 		in.node = b.node
 	})
 	isGeneric := slices.ContainsFunc(f.inputs, func(p *ast.FunctionParameter) bool { return isPolymorphic(p.ArgType) })
-	if in.node.Kind == rel.Unit && !isGeneric {
+	if in.node.Kind == rel.Unit && !isGeneric && !isCaught {
 		f.expression = in
 	}
 	return in

@@ -2,6 +2,7 @@ package bind
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/sqlc-dev/oliphant/ast"
 
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
 // A plParser reads the part of PL/pgSQL that has no loops and no effects.
@@ -19,6 +21,8 @@ type plParser struct {
 	offset int              // of the text in the script
 	tokens []*ast.ScanToken // that are left
 	count  int              // of the statements so far
+
+	hasHandler bool // so far; it defines variables for the error
 }
 
 // parsePL returns the statements of a body in PL/pgSQL.
@@ -29,19 +33,31 @@ func (c *Catalog) parsePL(text string, offset int) (all []statement) {
 	p.tokens = slices.DeleteFunc(scan.Tokens, func(t *ast.ScanToken) bool {
 		return t.Token == ast.Token_SQL_COMMENT || t.Token == ast.Token_C_COMMENT
 	})
-	for p.accept("declare") {
-		for !p.sees("begin", "declare") {
-			all = append(all, p.declaration()...)
-		}
+	s := p.block()
+	if all = []statement{s}; s.handlers == nil {
+		all = slices.Concat(s.otherwise, s.then)
 	}
-	p.expect("begin")
-	all = append(all, p.statements()...)
-	p.expect("end")
 	p.accept(";")
 	if len(p.tokens) > 0 || all == nil {
 		p.refuse()
 	}
 	return all
+}
+
+// block reads from DECLARE or BEGIN to END.
+func (p *plParser) block() statement {
+	s := statement{kind: nested}
+	for p.accept("declare") {
+		for !p.sees("begin", "declare") {
+			s.otherwise = append(s.otherwise, p.declaration()...)
+		}
+	}
+	p.expect("begin")
+	if s.then = p.statements(); p.accept("exception") {
+		s.handlers = p.handlers()
+	}
+	p.expect("end")
+	return s
 }
 
 // word returns a token that is left in lower case, or "" behind the end.
@@ -81,10 +97,13 @@ func (p *plParser) position() int {
 	return int(p.tokens[0].Start)
 }
 
+// here returns the place of the next token in the script.
+func (p *plParser) here() fault.Pos { return p.x.Script.At(int32(p.offset + p.position())) }
+
 func (p *plParser) refuse() {
 	what := fmt.Sprintf("%.40s at this place of PL/pgSQL", cmp.Or(strings.ToUpper(p.word(0)), "the end"))
-	fault.Refuse(p.x.Script.At(int32(p.offset+p.position())), what,
-		"use only assignments, SELECT INTO one variable, IF, CASE WHEN and RETURN")
+	fault.Refuse(p.here(), what,
+		"use only assignments, SELECT INTO one variable, PERFORM, IF, CASE WHEN, RAISE, EXCEPTION and RETURN")
 }
 
 // until consumes the tokens before one of some words outside of parentheses, and returns their text.
@@ -94,9 +113,13 @@ func (p *plParser) until(words ...string) string {
 		switch p.word(0) {
 		case "", ";":
 			p.refuse()
-		case "(":
+		case "sqlerrm", "sqlstate":
+			if p.hasHandler {
+				p.refuse()
+			}
+		case "(", "[":
 			depth++
-		case ")":
+		case ")", "]":
 			depth--
 		}
 	}
@@ -160,10 +183,14 @@ func (p *plParser) declaration() []statement {
 }
 
 func (p *plParser) statements() (all []statement) {
-	for !p.sees("end", "else", "elsif", "elseif", "when") {
+	for !p.sees("end", "else", "elsif", "elseif", "when", "exception") {
 		isOver := len(all) > 0 && all[len(all)-1].kind == returnQuery && p.word(2) == "end"
 		if p.accept("null") || isOver && p.accept("return") {
 			p.expect(";")
+		} else if p.sees("raise") {
+			all = append(all, p.raise()...)
+		} else if p.accept("perform") {
+			all = append(all, p.perform()...)
 		} else {
 			all = append(all, p.statement())
 		}
@@ -180,6 +207,9 @@ func (p *plParser) statement() (s statement) {
 		s = statement{kind: assignment, variable: p.name()}
 		p.accept(":=", "=")
 		s.query = p.expression(";")
+	case p.sees("declare", "begin"):
+		s = p.block()
+		p.expect(";")
 	case p.accept("if"):
 		s = p.branches(nil, "elsif", "elseif")
 		p.expect("end", "if", ";")
@@ -197,10 +227,46 @@ func (p *plParser) statement() (s statement) {
 		}
 		s.query = p.parsed(p.until(";"))
 		p.expect(";")
+	case p.accept(";"):
+		s = statement{kind: returnValue}
 	default:
 		s = statement{kind: returnValue, query: p.expression(";")}
 	}
 	return s
+}
+
+// perform reads the values of a PERFORM.
+func (p *plParser) perform() (all []statement) {
+	for len(all) == 0 || p.accept(",") {
+		all = append(all, statement{kind: evaluation, query: p.parsed("SELECT " + p.until(",", ";", "from", "where"))})
+	}
+	p.expect(";")
+	return all
+}
+
+// raise reads a RAISE. Its arguments are computed only for their errors, and it logs nothing.
+func (p *plParser) raise() (all []statement) {
+	at := p.here()
+	p.expect("raise")
+	isError := !p.accept("debug", "log", "info", "notice", "warning")
+	if isError && p.accept(";") { // which no handler catches again
+		err := errors.New("the handler has raised its error")
+		return []statement{{kind: raise, err: &fault.Error{At: at, Err: err}}}
+	}
+	if p.accept("exception"); len(p.tokens) == 0 || p.tokens[0].Token != ast.Token_SCONST {
+		p.refuse()
+	}
+	message := p.until(",", ";", "using")
+	for p.accept(",") {
+		if !p.accept("sqlerrm", "sqlstate") {
+			all = append(all, statement{kind: evaluation, query: p.parsed("SELECT " + p.until(",", ";", "using"))})
+		}
+	}
+	if p.expect(";"); isError {
+		err := row.WithStates(errors.New("the function has raised "+message), raiseException)
+		all = append(all, statement{kind: raise, err: &fault.Error{At: at, Err: err}})
+	}
+	return all
 }
 
 // branches reads an IF or a CASE from a condition on. Further conditions follow some words.

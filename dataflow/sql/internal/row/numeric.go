@@ -148,7 +148,8 @@ func fitNumeric(v Value, t Type) (Value, error) {
 		return r, nil
 	}
 	if digits, exponent := r.Digits(nil); r.IsSpecial() || len(digits) > 0 && exponent > most {
-		return Value{}, fmt.Errorf("numeric field overflow: %v cannot hold %.60s", t, Format(v, nil))
+		err := fmt.Errorf("numeric field overflow: %v cannot hold %.60s", t, Format(v, nil))
+		return Value{}, WithStates(err, NumberOutOfRange)
 	}
 	return r, nil
 }

@@ -87,9 +87,9 @@ var forms = map[Kind]string{
 func explain(err error, text string, t Type) error {
 	switch err {
 	case errSyntax:
-		return fmt.Errorf("%w for type %v: %.100q%s", err, t, text, forms[t.Kind])
+		return inputError{fmt.Errorf("%w for type %v: %.100q%s", err, t, text, forms[t.Kind]), err, text, t}
 	case errRange:
-		return fmt.Errorf("%w for type %v: %.100q", err, t, text)
+		return inputError{fmt.Errorf("%w for type %v: %.100q", err, t, text), err, text, t}
 	}
 	return err
 }

@@ -55,7 +55,13 @@ func (k Kind) Holds(n int64) bool {
 }
 
 // OutOfRange returns the error for a value that the kind cannot hold.
-func (k Kind) OutOfRange() error { return errors.New(k.String() + " out of range") }
+func (k Kind) OutOfRange() error {
+	err := errors.New(k.String() + " out of range")
+	if k.IsInt() {
+		return WithStates(err, NumberOutOfRange)
+	}
+	return err
+}
 
 // String returns the type as SQL writes it.
 func (t Type) String() string {
@@ -106,7 +112,7 @@ func Fit(v Value, t Type) (Value, error) {
 	case Text, Char:
 		kept := Prefix(v.S, int64(t.Precision))
 		if strings.Trim(v.S[len(kept):], " ") != "" {
-			return Value{}, fmt.Errorf("value too long for type %v", t)
+			return Value{}, WithStates(fmt.Errorf("value too long for type %v", t), StringTooLong)
 		}
 		v.S = kept
 		if v.Kind == Char {

@@ -183,6 +183,16 @@ func (c *Site) need(ok bool, otherwise string) {
 	}
 }
 
+// needAs is need for an error that functions can catch. PostgreSQL must fail as well, with that SQLSTATE.
+func (c *Site) needAs(ok bool, state, otherwise string) {
+	if !ok {
+		c.failAs(state, otherwise)
+	}
+}
+
+//go:noinline
+func (c *Site) failAs(state, cause string) { c.Check(row.WithStates(errors.New(cause), state)) }
+
 //go:noinline
 func (c *Site) fail(cause string) { fault.Throw(c.At, "%s", cause) }
 

@@ -1,10 +1,10 @@
 package builtin
 
 import (
+	"fmt"
 	"math"
 	"strconv"
 
-	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
@@ -105,7 +105,8 @@ func fromJSON(fromNumeric One) One {
 		case t == "number" && c.Kind != row.Bool:
 			return fromNumeric(c, row.JSON(a.S).Number())
 		case t != "null":
-			fault.Throw(c.At, "cannot cast jsonb %s to type %v; take its text with ->> and cast that", t, c.Kind)
+			c.failAs(row.InvalidParameter,
+				fmt.Sprintf("cannot cast jsonb %s to type %v; take its text with ->> and cast that", t, c.Kind))
 		}
 		return value{}
 	}

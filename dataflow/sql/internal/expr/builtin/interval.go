@@ -97,7 +97,7 @@ func MultiplyInterval(c *Site, a, b row.Value) row.Value {
 
 // DivideInterval divides an interval by a float.
 func DivideInterval(c *Site, a, b row.Value) row.Value {
-	c.need(b.Float() != 0, byZero)
+	c.needAs(b.Float() != 0, row.DivisionByZero, byZero)
 	return c.stretch(a, false, func(x float64) float64 { return x / b.Float() })
 }
 

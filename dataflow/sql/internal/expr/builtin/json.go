@@ -1,11 +1,11 @@
 package builtin
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
@@ -65,7 +65,7 @@ var jsonbs = table{
 func (c *Site) container(a value, want string) row.JSON {
 	j := row.JSON(a.S)
 	if j.Type() != want {
-		fault.Throw(c.At, "the jsonb %.40s is not an %s; check it with jsonb_typeof", j, want)
+		c.failAs(row.InvalidParameter, fmt.Sprintf("the jsonb %.40s is not an %s; check it with jsonb_typeof", j, want))
 	}
 	return j
 }

@@ -2,9 +2,9 @@ package builtin
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
-	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
@@ -52,7 +52,8 @@ var jsons = table{
 func (c *Site) rawContainer(a value, want string) row.RawJSON {
 	j := a.RawJSON()
 	if j.Type() != want {
-		fault.Throw(c.At, "the %v %.40s is not an %s; check it with %[1]v_typeof", a.Kind, j, want)
+		c.failAs(row.InvalidParameter,
+			fmt.Sprintf("the %v %.40s is not an %s; check it with %[1]v_typeof", a.Kind, j, want))
 	}
 	return j
 }

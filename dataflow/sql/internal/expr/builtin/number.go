@@ -14,6 +14,12 @@ const (
 	badLogarithm = "cannot take logarithm of zero or a negative number"
 )
 
+// SQLSTATEs.
+const (
+	invalidLogarithm = "2201E"
+	invalidPower     = "2201F"
+)
+
 var integers = table{
 	"+(ints|floats|numeric) T": identity,
 
@@ -23,11 +29,11 @@ var integers = table{
 	"-(ints, T) T":  func(c *Site, a, b int64) int64 { return c.fit(row.Sub(a, b)) },
 	"*(ints, T) T":  func(c *Site, a, b int64) int64 { return c.fit(row.Mul(a, b)) },
 	"/(ints, T) T": func(c *Site, a, b int64) int64 {
-		c.need(b != 0, byZero)
+		c.needAs(b != 0, row.DivisionByZero, byZero)
 		return c.fit(a/b, a != math.MinInt64 || b != -1)
 	},
 	"% mod(ints, T) T": func(c *Site, a, b int64) int64 {
-		c.need(b != 0, byZero)
+		c.needAs(b != 0, row.DivisionByZero, byZero)
 		return a % b
 	},
 	"~(ints) T":        func(c *Site, a value) value { return c.number(^a.N) },
@@ -123,8 +129,8 @@ func (c *Site) float(f float64, mayBeInf, mayBeZero bool) value {
 	if math.IsNaN(f) {
 		f = math.NaN() // processors differ in its bits, and a retraction must equal its row
 	}
-	c.need(mayBeInf || !math.IsInf(f, 0), "value out of range: overflow")
-	c.need(mayBeZero || f != 0, "value out of range: underflow")
+	c.needAs(mayBeInf || !math.IsInf(f, 0), row.NumberOutOfRange, "value out of range: overflow")
+	c.needAs(mayBeZero || f != 0, row.NumberOutOfRange, "value out of range: underflow")
 	return c.number(row.FloatOf(f).N)
 }
 
@@ -143,7 +149,7 @@ func multiplyFloats(c *Site, a, b value) value {
 }
 
 func divideFloats(c *Site, a, b value) value {
-	c.need(b.Float() != 0 || math.IsNaN(a.Float()), byZero)
+	c.needAs(b.Float() != 0 || math.IsNaN(a.Float()), row.DivisionByZero, byZero)
 	return c.float(a.Float()/b.Float(), isInf(a), a.Float() == 0 || isInf(b))
 }
 

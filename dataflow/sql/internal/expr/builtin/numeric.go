@@ -134,7 +134,7 @@ func leading(a value) (digit, power int) {
 
 // Divide returns the quotient of two numerics.
 func Divide(c *Site, a, b row.Value) row.Value {
-	c.need(b.Sign() != 0 || a.S == "NaN", byZero)
+	c.needAs(b.Sign() != 0 || a.S == "NaN", row.DivisionByZero, byZero)
 	if a.IsSpecial() || b.IsSpecial() {
 		return special(a.Sign() / b.Sign())
 	}
@@ -167,7 +167,7 @@ func quotient(c *Site, a, b value) value {
 }
 
 func remainder(c *Site, a, b value) value {
-	c.need(b.Sign() != 0 || a.S == "NaN", byZero)
+	c.needAs(b.Sign() != 0 || a.S == "NaN", row.DivisionByZero, byZero)
 	switch x, y, scale, ok := row.Align(a, b); {
 	case ok:
 		return value{Kind: row.Numeric, N: x % y, Scale: scale}

@@ -16,7 +16,7 @@ import (
 const maxPrecision = 500
 
 func squareRoot(c *Site, a value) value {
-	c.need(!(a.Sign() < 0), negativeRoot)
+	c.needAs(!(a.Sign() < 0), invalidPower, negativeRoot)
 	if a.IsSpecial() {
 		return a
 	}
@@ -74,7 +74,7 @@ func (c *Site) inexact(exponent int, a, b value, f func(e *apd.ErrDecimal, x, y 
 }
 
 func naturalLogarithm(c *Site, a value) value {
-	c.need(!(a.Sign() <= 0), badLogarithm)
+	c.needAs(!(a.Sign() <= 0), invalidLogarithm, badLogarithm)
 	if a.IsSpecial() {
 		return a
 	}
@@ -82,11 +82,11 @@ func naturalLogarithm(c *Site, a value) value {
 }
 
 func logarithm(c *Site, base, a value) value {
-	c.need(!(min(base.Sign(), a.Sign()) <= 0), badLogarithm)
+	c.needAs(!(min(base.Sign(), a.Sign()) <= 0), invalidLogarithm, badLogarithm)
 	if base.IsSpecial() || a.IsSpecial() {
 		return special(a.Sign() / base.Sign())
 	}
-	c.need(row.Compare(base, whole(1)) != 0, byZero)
+	c.needAs(row.Compare(base, whole(1)) != 0, row.DivisionByZero, byZero)
 	return c.inexact(c.logOrder(a)-c.logOrder(base), a, base, func(e *apd.ErrDecimal, x, y *apd.Decimal) *apd.Decimal {
 		return e.Quo(x, e.Ln(new(apd.Decimal), x), e.Ln(new(apd.Decimal), y))
 	})

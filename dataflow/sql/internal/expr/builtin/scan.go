@@ -2,6 +2,8 @@ package builtin
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,7 +11,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
@@ -22,7 +23,7 @@ type scanner struct {
 
 	year, month, day, hour, minute, second, millis, micros, half int
 	sign, zoneHour, zoneMinute                                   int
-	hasHalves                                                    bool
+	hasHalves, isInOffset                                        bool
 }
 
 func fromChar(c *Site, a, template value) value {
@@ -45,7 +46,7 @@ func fromChar(c *Site, a, template value) value {
 		s.skipSpaces()
 	}
 	if s.hasHalves {
-		s.check(1 <= s.hour && s.hour <= 12)
+		s.check(1 <= s.hour && s.hour <= 12, row.InvalidTimeFormat)
 		s.hour = s.hour%12 + 12*s.half
 	}
 	micros := 1000*int64(s.millis) + int64(s.micros)
@@ -57,8 +58,9 @@ func fromChar(c *Site, a, template value) value {
 		t.Zone, t.Offset = nil, int64(s.sign*(60*s.zoneHour+s.zoneMinute))*row.Minute
 	}
 	v, ok := t.Value(c.Kind)
-	s.check(ok && s.hour < 24 && s.second < 60 && uint64(micros) < row.Second)
-	s.check(uint(s.zoneHour) < 16 && uint(s.zoneMinute) < 60)
+	s.check(ok || s.year < sharedYears)
+	s.check(ok && s.hour < 24 && s.second < 60 && uint64(micros) < row.Second, row.TimeFieldOverflow)
+	s.check(uint(s.zoneHour) < 16 && uint(s.zoneMinute) < 60, row.InvalidZoneOffset)
 	return v
 }
 
@@ -68,9 +70,14 @@ func isSeparator(s string) bool {
 	return s != "" && s[0] < utf8.RuneSelf && !isDigit(s[0]) && !unicode.IsLetter(rune(s[0]))
 }
 
-func (s *scanner) check(ok bool) {
+// check throws unless ok is set. With a SQLSTATE, PostgreSQL is known to fail as well.
+func (s *scanner) check(ok bool, states ...string) {
+	if !ok && s.isInOffset { // of which PostgreSQL reads more forms
+		states = nil
+	}
 	if !ok {
-		fault.Throw(s.At, "%.60q is not a valid time for the template %.60q", s.text, s.template)
+		s.Check(row.WithStates(fmt.Errorf("%.60q is not a valid time for the template %.60q", s.text, s.template),
+			states...))
 	}
 }
 
@@ -94,7 +101,7 @@ func (s *scanner) skip(p piece) {
 
 // set sets a part of the time. A template may have it twice, but then the text must agree.
 func (s *scanner) set(part *int, n int) {
-	s.check(*part == 0 || *part == n)
+	s.check(*part == 0 || *part == n, row.InvalidTimeFormat)
 	*part = n
 }
 
@@ -104,12 +111,15 @@ func (s *scanner) number(width int, isBare bool) (n, digits int) {
 		digits++
 	}
 	wide, err := strconv.ParseInt(s.rest[:digits], 10, 32)
-	s.check(err == nil && (isBare || digits == width))
+	s.check(!errors.Is(err, strconv.ErrRange), row.TimeFieldOverflow)
+	s.check(err == nil && (isBare || digits == width), row.InvalidTimeFormat)
 	s.rest = s.rest[digits:]
 	return int(wide), digits
 }
 
 func (s *scanner) read(p piece) {
+	s.isInOffset = p.field == "TZH" || p.field == "TZM" || p.field == "OF"
+	defer func() { s.isInOffset = false }()
 	switch {
 	case p.field == "TZH" || p.field == "OF":
 		s.readOffset(p)
@@ -120,7 +130,7 @@ func (s *scanner) read(p piece) {
 		i := slices.IndexFunc(all, func(w string) bool {
 			return strings.EqualFold(w, s.rest[:min(len(w), len(s.rest))])
 		})
-		s.check(i >= 0)
+		s.check(i >= 0, row.InvalidTimeFormat)
 		s.rest = s.rest[len(all[i]):]
 		if len(all) == 12 {
 			s.set(&s.month, i+1)

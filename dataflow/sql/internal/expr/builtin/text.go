@@ -39,7 +39,7 @@ var texts = table{
 	"strpos(text, text) int4":              position,
 	"substring substr(text|bytea, int4) T": func(_ *Site, a, start value) value { return drop(a, start.N-1) },
 	"substring substr(text|bytea, int4, int4) T": func(c *Site, a []value) value {
-		c.need(a[2].N >= 0, "negative substring length not allowed")
+		c.needAs(a[2].N >= 0, "22011", "negative substring length not allowed")
 		return drop(take(a[0], a[1].N-1+a[2].N), a[1].N-1)
 	},
 	"overlay(text|bytea, T, int4) T":       func(c *Site, a []value) value { return c.overlay(a, length(a[1])) },

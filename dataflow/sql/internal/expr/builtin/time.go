@@ -221,6 +221,9 @@ func atZone(c *Site, zone, a value) value {
 	return c.convert(a, c.Kind, c.zone(zone))
 }
 
+// sharedYears is the first year that only PostgreSQL's timestamps have.
+const sharedYears = 294247
+
 func makeTime(c *Site, a []value) value {
 	t := row.Civil{Year: int(a[0].N), Month: int(a[1].N), Day: int(a[2].N), Zone: c.Zone}
 	if t.Year < 0 {
@@ -234,6 +237,8 @@ func makeTime(c *Site, a []value) value {
 		t.Zone = c.zone(a[6])
 	}
 	v, ok := t.Value(c.Kind)
-	c.need(ok && a[0].N != 0 && t.Micros <= row.Minute, "date/time field value out of range")
+	const outOfRange = "date/time field value out of range"
+	c.need(ok || t.Year < sharedYears, outOfRange)
+	c.needAs(ok && a[0].N != 0 && t.Micros <= row.Minute, row.TimeFieldOverflow, outOfRange)
 	return v
 }
