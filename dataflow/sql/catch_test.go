@@ -123,14 +123,29 @@ func drawText(r *rand.Rand) string {
 
 // TestStatesOfErrors checks that PostgreSQL fails wherever a handler would catch an error, and with such a SQLSTATE.
 func TestStatesOfErrors(t *testing.T) {
-	j, x := newJudge(t, ""), &expr.Binder{Zone: time.UTC}
+	t.Parallel()
+	for name, order := range map[string]row.DateOrder{"MDY": row.MDY, "DMY": row.DMY, "YMD": row.YMD} {
+		t.Run(name, func(t *testing.T) {
+			j := newJudge(t, "SET DateStyle = "+name)
+			j.compareStates(fallibleCalls(&expr.Binder{Zone: time.UTC, DateOrder: order}))
+		})
+	}
+}
+
+// fallibleCalls returns expressions of a text s by their SQL. In another order than MDY they are only casts to times.
+func fallibleCalls(x *expr.Binder) map[string]*expr.Expr {
 	text := row.Type{Kind: row.Text}
 	column, calls := expr.Column(1, text, fault.Pos{}), map[string]*expr.Expr{}
 	for _, k := range []row.Kind{
 		row.Int2, row.Int4, row.Int8, row.Numeric, row.Float4, row.Float8, row.Bool, row.UUID, row.JSONB, row.JSONText,
 		row.Date, row.Timestamp, row.Timestamptz, row.Time, row.Interval,
 	} {
-		calls["s::"+k.String()] = x.Cast(column, row.Type{Kind: k}, expr.Explicit)
+		if x.DateOrder == row.MDY || k.IsTime() {
+			calls["s::"+k.String()] = x.Cast(column, row.Type{Kind: k}, expr.Explicit)
+		}
+	}
+	if x.DateOrder != row.MDY {
+		return calls
 	}
 	calls["s::inet"] = x.Cast(column, row.Type{Kind: row.Opaque, Def: row.Opaques["inet"]}, expr.Explicit)
 	calls["s::int[]"] = x.Cast(column, row.Type{Kind: row.Int4}.Array(), expr.Explicit)
@@ -142,7 +157,11 @@ func TestStatesOfErrors(t *testing.T) {
 		template := expr.Const(row.TextOf(c[1]), text, fault.Pos{})
 		calls[fmt.Sprintf("%s(s, '%s')", c[0], c[1])] = x.Call(c[0], fault.Pos{}, column, template)
 	}
+	return calls
+}
 
+func (j *judge) compareStates(calls map[string]*expr.Expr) {
+	t := j.t
 	r, texts := rand.New(rand.NewPCG(*from, 3)), slices.Clone(garbage)
 	for range 300 * *seeds {
 		texts = append(texts, drawText(r))

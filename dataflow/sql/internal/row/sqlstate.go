@@ -206,14 +206,16 @@ var looseForms = map[Kind]*regexp.Regexp{
 var looseDate = regexp.MustCompile(
 	`^\w+(-\w+[/., ]|/\w+[-., ]|\.\w+[-/, ]| +\w+[-/.]) *\w|` + monthName + `.*[^.\d]\d{6}|^\d{6}.*` + monthName)
 
-// IsLoose reports whether [Parse] reads a text that PostgreSQL may reject, such as the date 2026.01-31.
+// IsLoose reports whether a text is read in some order although PostgreSQL may reject it, such as 2026.01-31.
 func IsLoose(text string, k Kind) bool {
 	form, s := looseForms[k], strings.ToLower(trim(text))
 	if form == nil || !form.MatchString(s[len(weekday.FindString(s)):]) {
 		return false
 	}
-	_, err := Parse(text, Type{Kind: k}, nil)
-	return err == nil
+	return slices.ContainsFunc([]DateOrder{MDY, DMY}, func(o DateOrder) bool {
+		_, err := o.Parse(text, Type{Kind: k}, nil)
+		return err == nil
+	})
 }
 
 func isLetter(r rune) bool { return 'a' <= r && r <= 'z' }
