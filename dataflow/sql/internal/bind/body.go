@@ -187,7 +187,8 @@ func (b *block) value(s statement, t row.Type, guard []*expr.Expr) (e *expr.Expr
 		e = b.uncaughtValue(bind)
 	}
 	before := b.node
-	if b.attach(b.when(guard, e)); b.node != before && isCovered {
+	b.attach(b.when(guard, e))
+	if b.node != before && isCovered {
 		fault.Refuse(b.at(s.query), "catching the errors of a query", "run the query before the block with EXCEPTION")
 	}
 	return e

@@ -34,7 +34,8 @@ func (c *Catalog) parsePL(text string, offset int) (all []statement) {
 		return t.Token == ast.Token_SQL_COMMENT || t.Token == ast.Token_C_COMMENT
 	})
 	s := p.block()
-	if all = []statement{s}; s.handlers == nil {
+	all = []statement{s}
+	if s.handlers == nil {
 		all = slices.Concat(s.otherwise, s.then)
 	}
 	p.accept(";")
@@ -53,7 +54,8 @@ func (p *plParser) block() statement {
 		}
 	}
 	p.expect("begin")
-	if s.then = p.statements(); p.accept("exception") {
+	s.then = p.statements()
+	if p.accept("exception") {
 		s.handlers = p.handlers()
 	}
 	p.expect("end")
@@ -253,7 +255,8 @@ func (p *plParser) raise() (all []statement) {
 		err := errors.New("the handler has raised its error")
 		return []statement{{kind: raise, err: &fault.Error{At: at, Err: err}}}
 	}
-	if p.accept("exception"); len(p.tokens) == 0 || p.tokens[0].Token != ast.Token_SCONST {
+	p.accept("exception")
+	if len(p.tokens) == 0 || p.tokens[0].Token != ast.Token_SCONST {
 		p.refuse()
 	}
 	message := p.until(",", ";", "using")
@@ -262,7 +265,8 @@ func (p *plParser) raise() (all []statement) {
 			all = append(all, statement{kind: evaluation, query: p.parsed("SELECT " + p.until(",", ";", "using"))})
 		}
 	}
-	if p.expect(";"); isError {
+	p.expect(";")
+	if isError {
 		err := row.WithStates(errors.New("the function has raised "+message), raiseException)
 		all = append(all, statement{kind: raise, err: &fault.Error{At: at, Err: err}})
 	}

@@ -81,7 +81,8 @@ func (c *call) argument(values []row.Value) row.Value {
 // failedInput returns the first failed value that the call needs of a row, or NULL.
 func (c *call) failedInput(values []row.Value) (v row.Value) {
 	if c.filter >= 0 {
-		if v = firstFailed(values[c.filter]); !values[c.filter].IsTrue() {
+		v = firstFailed(values[c.filter])
+		if !values[c.filter].IsTrue() {
 			return v
 		}
 	}

@@ -46,7 +46,8 @@ type Problem struct {
 func (d *Calc) New(pool operator.Shape) operator.Operator {
 	c := &calc{Calc: d, pool: pool, slots: map[expr.ID]int{}, isRead: make([]bool, len(d.Columns))}
 	c.define(d.Columns)
-	if c.run = c.compile(d.Stages); d.Problem != nil {
+	c.run = c.compile(d.Stages)
+	if d.Problem != nil {
 		c.run = c.compileProblem(c.run)
 	}
 	return c

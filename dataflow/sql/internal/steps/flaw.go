@@ -144,7 +144,8 @@ func AdmitSorted(keys, values []*expr.Expr, n int) Admission {
 		})
 	}
 	return Admission{prepare: func(r *flawed) bool {
-		if r.doubtIf(r.values[:n]...); r.doubt.IsNull() {
+		r.doubtIf(r.values[:n]...)
+		if r.doubt.IsNull() {
 			return true
 		}
 		clear(r.values[:n])
