@@ -53,7 +53,8 @@ func (r *rest) charge(p *checkpoint) {
 		if p.manifest.Step(step).Fill != 0 {
 			continue
 		}
-		if all += rows; rows > most.Written {
+		all += rows
+		if rows > most.Written {
 			most = stats.Amplification{Step: step, Read: r.read, Written: rows}
 		}
 	}

@@ -26,14 +26,16 @@ func TestRest(t *testing.T) {
 		r.isAwaited = c.isAwaited // while the commit is still under way
 		r.advance(time.Minute+time.Second/2, false)
 		r.advance(time.Minute+time.Second, true)
-		if r.advance(time.Minute+c.after, true); r.isOn != c.isOn || r.cause.Step != "shares" {
+		r.advance(time.Minute+c.after, true)
+		if r.isOn != c.isOn || r.cause.Step != "shares" {
 			t.Errorf("%s: the rest for %q is on: %v", name, r.cause.Step, r.isOn)
 		}
 	}
 
 	var r rest
 	heavy.manifest.Steps = []snapshot.StepRecord{{Name: "shares", Fill: 1}}
-	if r.charge(heavy); r.isOn {
+	r.charge(heavy)
+	if r.isOn {
 		t.Error("a fill has begun a rest")
 	}
 }

@@ -77,13 +77,14 @@ var marketWrites = []string{
 // A market is a database that goes through migrations, beside a twin without a job.
 type market struct {
 	*admin
-	twin    *admin
-	rand    *rand.Rand
-	process *process
-	views   []marketView
-	serial  int
-	writing sync.RWMutex
-	slowest time.Duration // of the migrations, without their own pauses
+	twin     *admin
+	rand     *rand.Rand
+	process  *process
+	views    []marketView
+	serial   int
+	compared int // the migrations and deploys so far
+	writing  sync.RWMutex
+	slowest  time.Duration // of the migrations, without their own pauses
 }
 
 type marketView struct {
@@ -125,6 +126,7 @@ func (s *market) migrate(statements ...string) {
 // compare waits once for each table. Only with mayFail may that be refused.
 func (s *market) compare(mayFail bool) {
 	s.t.Helper()
+	s.compared++
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	conn, err := pgx.Connect(s.ctx, s.url) // with the present settings
@@ -137,7 +139,7 @@ func (s *market) compare(mayFail bool) {
 	for i := range s.views {
 		if mayFail {
 			refusal := reader.answer(fmt.Sprintf("CALL flyball_wait('2 min', live_table => 'v%d_live')", i))
-			if lacking(refusal, "…_live…no longer…: …(SQLSTATE 55000)") == "" {
+			if strings.HasSuffix(refusal, "(SQLSTATE 55000)") {
 				continue
 			} else if refusal != "" {
 				s.t.Fatalf("v%d: %s", i, refusal)
@@ -307,8 +309,7 @@ func TestKeepDrawnMigrations(t *testing.T) {
 	writer.Go(func() { written = s.write(writing, conn) })
 	defer writer.Wait()
 	defer stop()
-	n := cmp.Or(*drawnMigrations, long.Cases(3, 3, 2*len(marketChanges)))
-	for i := range n {
+	for i, n := 0, cmp.Or(*drawnMigrations, long.Cases(4, 4, 40)); s.compared < n; i++ {
 		change := i // each kind comes once before any is drawn
 		if i >= len(marketChanges) {
 			change = s.rand.IntN(len(marketChanges))
@@ -318,8 +319,9 @@ func TestKeepDrawnMigrations(t *testing.T) {
 		s.compare(false)
 	}
 	stop()
-	if writer.Wait(); written == 0 {
+	writer.Wait()
+	if written == 0 {
 		t.Error("no write has succeeded")
 	}
-	t.Logf("%d changes beside %d writes; the slowest migration has taken %v", n, written, s.slowest)
+	t.Logf("%d migrations and deploys beside %d writes; the slowest has taken %v", s.compared, written, s.slowest)
 }

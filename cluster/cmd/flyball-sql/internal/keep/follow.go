@@ -96,7 +96,8 @@ func (w *watcher) followCatalog(ctx context.Context) error {
 	if err != nil || j == nil {
 		return err
 	}
-	if f.failure = nil; isDue {
+	f.failure = nil
+	if isDue {
 		f.failure = w.revise(ctx, jobs, j, func(v *view) bool {
 			return f.isThorough && !v.IsRefused || rechecks && v.mayRecover() || slices.Contains(built, v.Name)
 		})

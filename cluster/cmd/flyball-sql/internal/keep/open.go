@@ -154,7 +154,8 @@ func innermost(blocks []block, i int) (found block, ok bool) {
 func blocksOf(t tokens) (all []block) {
 	depth := 0
 	for i := range t {
-		if depth += t.nesting(i); t.at(i) != "SELECT" {
+		depth += t.nesting(i)
+		if t.at(i) != "SELECT" {
 			continue
 		}
 		b := block{start: i, listEnd: -1, depth: depth, items: []int{i + 1}}

@@ -99,7 +99,8 @@ func (w *watcher) beat(ctx context.Context) error {
 		if err := d.QueryRow(ctx, "SELECT flyball_keep.mark()").Scan(&mark); err != nil {
 			return err
 		}
-		if p.files = files; p.awaited == 0 {
+		p.files = files
+		if p.awaited == 0 {
 			p.awaited = mark
 		}
 	}
@@ -133,8 +134,9 @@ func (w *watcher) sayLive(ctx context.Context) error {
 	}
 	p.isLive = true
 	for _, v := range w.job.active() {
-		if p.isLive = p.isLive && slices.Contains(live, v.Name); !slices.Contains(live, v.Name) ||
-			slices.Contains(p.said, v.Name) {
+		isLive := slices.Contains(live, v.Name)
+		p.isLive = p.isLive && isLive
+		if !isLive || slices.Contains(p.said, v.Name) {
 			continue
 		}
 		p.said = append(p.said, v.Name)

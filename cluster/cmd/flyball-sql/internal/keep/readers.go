@@ -53,7 +53,8 @@ func (d *database) checkReaders(ctx context.Context, c *imports.Closure, view ui
 	err := d.atomically(ctx, func() error {
 		rows, _ := d.Query(ctx, listSecured, relationsOf(c), view, functionsOf(c)) // rows has the error
 		_, err := pgx.ForEachRow(rows, []any{&table, &isMaterialized, &isExempt}, func() error {
-			if isSecured = true; !isMaterialized || !isExempt {
+			isSecured = true
+			if !isMaterialized || !isExempt {
 				errs = append(errs, fmt.Errorf("%w: table %s has row security; keep a materialized view whose owner "+
 					"is exempt from it, or write the result with a script and the command run, to a table with "+
 					"policies of your own", errOfReader, table))

@@ -82,7 +82,8 @@ func (d *database) stamps(ctx context.Context, j *job) (map[string]string, error
 	var name, stamp, defaults string
 	rows, _ := d.Query(ctx, query, j.Name) // rows has the error
 	_, err := pgx.ForEachRow(rows, []any{&name, &stamp, &defaults}, func() error {
-		if stamps[name] = stamp; defaults != d.defaults {
+		stamps[name] = stamp
+		if defaults != d.defaults {
 			return errMigrating
 		}
 		return nil

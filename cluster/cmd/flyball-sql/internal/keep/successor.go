@@ -156,7 +156,8 @@ func (d *database) copyParts(ctx context.Context, v *view, withConstraints bool)
 	for i := 0; i < len(parts) && err == nil; i++ {
 		if p := &parts[i]; !p.IsCopied && (withConstraints || !p.IsConstraint) {
 			err = d.exec(ctx, "SAVEPOINT part; "+p.Create+"; RELEASE part")
-			if p.IsCopied = err == nil; err != nil && !isTransient(err) {
+			p.IsCopied = err == nil
+			if err != nil && !isTransient(err) {
 				err = d.exec(ctx, "ROLLBACK TO part; RELEASE part")
 			}
 		}

@@ -141,7 +141,8 @@ func (k *keeper) nameTable(ctx context.Context, v *view) error {
 		if err := k.db.QueryRow(ctx, isFree, r.Schema, r.Name).Scan(&ok); err != nil {
 			return err
 		}
-		if v.Target = r; !ok {
+		v.Target = r
+		if !ok {
 			continue
 		}
 		obstacles, err := k.db.texts(ctx, listObstacles, v.Source.OID, r.Schema, r.Name)
@@ -186,7 +187,8 @@ func (d *database) lockTables(ctx context.Context, views, removed []*view) error
 		if v.plan.replaces {
 			tables = append(tables, v.Successor)
 		}
-		if tables = append(tables, v.plan.obsolete); v.plan.replaces || len(v.plan.additions) > 0 {
+		tables = append(tables, v.plan.obsolete)
+		if v.plan.replaces || len(v.plan.additions) > 0 {
 			tables = append(tables, v.Target)
 		}
 	}

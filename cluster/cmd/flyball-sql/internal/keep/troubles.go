@@ -32,7 +32,8 @@ type observation struct {
 func (t *troubles) observe(s stats.Job) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.latest = nil; s.Phase != stats.Running {
+	t.latest = nil
+	if s.Phase != stats.Running {
 		t.stored = nil
 		return
 	}
