@@ -94,7 +94,7 @@ func TestKeepSetUp(t *testing.T) {
 
 	root.do("REVOKE flyball FROM app")
 	remedy := regexp.MustCompile(`pg_dump as app.*option (-N \w+).* run: (.*)`).FindStringSubmatch(keeper.run(0, keeper.keep("-check")))
-	dump(remedy[1])
+	dump(remedy[1] + ` -T '"Hidden".tally_live'`)
 	root.do(remedy[2])
 	dump("")
 

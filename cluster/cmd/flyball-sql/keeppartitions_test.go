@@ -35,6 +35,22 @@ func TestKeepPartitions(t *testing.T) {
 	a.waitsFor("DROP TABLE p2")
 }
 
+// TestKeepHoldsOnlyRereadTable drops a partition while a transaction keeps the reread from beginning.
+func TestKeepHoldsOnlyRereadTable(t *testing.T) {
+	long.Only(t)
+	a := newAdmin(t, partitionsSQL)
+	p := a.live("sums revenue")
+	a.do(callWait)
+	blocker := a.session("BEGIN; SELECT pg_current_xact_id()")
+	a.do("DROP TABLE p2")
+	a.awaitAnswer(p, "SELECT state, age < '20 s' FROM flyball_keep.status WHERE live_table = 'sums_live'", "behind t")
+	a.do("DELETE FROM orders WHERE city = 'Lund'", waitFor("revenue_live"))
+	a.want("SELECT count(*) FROM revenue_live", "2")
+	a.want("CALL flyball_wait('100 ms', live_table => 'sums_live')", "…timed out…")
+	must(t, blocker.Close(a.ctx))
+	a.waitsFor("SELECT")
+}
+
 func TestKeepEachChangeOfPartitions(t *testing.T) {
 	long.Only(t)
 	a := newAdmin(t, partitionsSQL)

@@ -72,8 +72,9 @@ const walWarning = `CASE current_setting('max_slot_wal_keep_size') WHEN '-1' THE
 // dumpWarning has a warning if the owner of the database may not read the tables of the user. It cannot become a member
 // of a user that is its own member, as a superuser is.
 const dumpWarning = `
-SELECT format('pg_dump as %I fails on the schema flyball_keep; give it the option -N flyball_keep%s', rolname,
-	CASE WHEN NOT pg_has_role(r.oid, 'MEMBER') THEN ', or have an administrator run: ' || ` + grantMembership + ` END)
+SELECT format('pg_dump as %I fails on the schema flyball_keep; give it the option -N flyball_keep, and -T for '
+	'each kept table that it may not read%s', rolname,
+	CASE WHEN NOT pg_has_role(r.oid, 'MEMBER') THEN '; or have an administrator run: ' || ` + grantMembership + ` END)
 FROM pg_database d JOIN pg_roles r ON r.oid = datdba, quote_ident(current_user) keeper
 WHERE datname = current_database() AND NOT pg_has_role(r.oid, current_user, 'USAGE')
 	AND NOT pg_has_role(r.oid, 'pg_read_all_data', 'USAGE')`
