@@ -17,7 +17,7 @@ type Amplification struct {
 // String describes the amplification without its step.
 func (a Amplification) String() string {
 	return fmt.Sprintf("one commit has written %s for %s, so the job commits only every %v while nobody waits",
-		counted(a.Written, "row", "rows"), counted(a.Read, "changed input row", "changed input rows"), roughly(a.Pause))
+		counted(a.Written, "change", "changes"), counted(a.Read, "changed input row", "changed input rows"), roughly(a.Pause))
 }
 
 func (j *judge) findAmplification() {

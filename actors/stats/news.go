@@ -80,7 +80,7 @@ func (f Finding) isAlarming() bool {
 	switch f.Kind.Cause() {
 	case CauseFailure, CauseCheckpointFailure:
 		return false
-	case CauseWatermark, CauseFuture, CauseLimit, CauseRestarts, CauseDropped, CauseStale:
+	case CauseWatermark, CauseFuture, CauseLimit, CauseRestarts, CauseDropped, CauseStale, CauseAmplification:
 		return true
 	}
 	return f.Severity == Grave

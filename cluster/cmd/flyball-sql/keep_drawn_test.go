@@ -154,7 +154,7 @@ func (s *market) compare(mayFail bool) {
 
 // write changes rows until ctx ends. Its statements fail while a migration has taken their table away.
 func (s *market) write(ctx context.Context, conn *pgx.Conn) (written int) {
-	for tick := time.Tick(10 * time.Millisecond); ctx.Err() == nil; <-tick {
+	for tick := time.Tick(40 * time.Millisecond); ctx.Err() == nil; <-tick {
 		s.writing.RLock()
 		if _, err := conn.Exec(s.ctx, marketWrites[rand.N(len(marketWrites))], rand.N(150)); err == nil {
 			written++
@@ -175,6 +175,18 @@ func (s *market) swapTable(table string) {
 	s.migrate(swap)
 	s.compare(false)
 	s.migrate("DROP TABLE former")
+}
+
+// inTurn returns a change that has several migrations.
+func inTurn(statements ...string) func(*market, int) {
+	return func(s *market, _ int) {
+		for i, statement := range statements {
+			if i > 0 {
+				s.compare(false)
+			}
+			s.migrate(statement)
+		}
+	}
 }
 
 // marketChanges has the kinds of migrations and deploys. Each gets a view, and ends with all views qualified.
@@ -218,15 +230,18 @@ var marketChanges = []func(s *market, view int){
 		s.migrate(fmt.Sprintf("CREATE OR REPLACE FUNCTION fee(price int8) RETURNS int8 LANGUAGE sql RETURN price / %d",
 			1+s.rand.IntN(9)))
 	},
-	func(s *market, _ int) {
-		rename := s.pick("ALTER TABLE sales RENAME TO gone|ALTER TABLE gone RENAME TO sales",
-			"ALTER TABLE sales RENAME due TO gone|ALTER TABLE sales RENAME gone TO due",
-			"ALTER TYPE phase RENAME VALUE 'open' TO 'gone'|ALTER TYPE phase RENAME VALUE 'gone' TO 'open'")
-		forth, back, _ := strings.Cut(rename, "|")
-		s.migrate(forth)
-		s.compare(false)
-		s.migrate(back)
-	},
+	inTurn("ALTER TABLE sales RENAME TO gone", "ALTER TABLE gone RENAME TO sales"),
+	inTurn("ALTER TABLE sales RENAME due TO gone", "ALTER TABLE sales RENAME gone TO due"),
+	inTurn("ALTER TYPE phase RENAME VALUE 'open' TO 'gone'", "ALTER TYPE phase RENAME VALUE 'gone' TO 'open'"),
+	inTurn("ALTER TABLE buyers ADD mail text", "UPDATE buyers SET mail = name", "ALTER TABLE buyers ALTER mail SET NOT NULL",
+		"ALTER TABLE buyers RENAME mail TO address", "ALTER TABLE buyers DROP address"),
+	inTurn("ALTER TABLE hits ADD CONSTRAINT known CHECK (buyer >= 0)", "ALTER TABLE hits DROP CONSTRAINT known"),
+	inTurn("CREATE TABLE hits_2 PARTITION OF hits FOR VALUES IN (2); INSERT INTO hits VALUES (1, 2, 3)", "DROP TABLE hits_2"),
+	inTurn("CREATE TABLE other (id int PRIMARY KEY)", "CREATE VIEW others AS TABLE other", "DROP TABLE other CASCADE"),
+	inTurn("ALTER TABLE sales REPLICA IDENTITY FULL", "GRANT SELECT ON v0 TO PUBLIC", "ALTER TABLE sales REPLICA IDENTITY DEFAULT"),
+	inTurn("CREATE INDEX CONCURRENTLY i ON sales (buyer)", "REINDEX TABLE CONCURRENTLY sales", "DROP INDEX CONCURRENTLY i"),
+	inTurn("ALTER TABLE hits DETACH PARTITION hits_1",
+		"UPDATE hits_1 SET buyer = (buyer + 1) % 20; ALTER TABLE hits ATTACH PARTITION hits_1 FOR VALUES IN (1)"),
 	func(s *market, _ int) {
 		s.serial++
 		s.migrate(fmt.Sprintf("ALTER TYPE phase ADD VALUE 'p%d'", s.serial),
@@ -237,16 +252,8 @@ var marketChanges = []func(s *market, view int){
 			"ALTER TABLE sales ALTER phase TYPE phase USING 'paid'; DROP TYPE former CASCADE"))
 	},
 	func(s *market, _ int) {
-		s.migrate("ALTER TABLE hits DETACH PARTITION hits_1")
-		s.compare(false)
-		s.migrate("UPDATE hits_1 SET buyer = (buyer + 1) % 20; ALTER TABLE hits ATTACH PARTITION hits_1 FOR VALUES IN (1)")
-	},
-	func(s *market, _ int) {
 		s.migrate(s.pick("TRUNCATE hits_0", "VACUUM FULL sales", "CLUSTER notes USING by_buyer",
 			"TRUNCATE notes; INSERT INTO notes SELECT i % 7, 'b' FROM generate_series(0, 19) i"))
-	},
-	func(s *market, _ int) {
-		s.migrate("CREATE INDEX CONCURRENTLY i ON sales (buyer)", "DROP INDEX CONCURRENTLY i")
 	},
 	func(s *market, i int) { // two kept tables in one transaction, which the job writes, too
 		s.do(fmt.Sprintf("LOCK v%d_live IN SHARE MODE; SELECT pg_sleep(1.2); LOCK v%d_live IN SHARE MODE", i,
@@ -309,7 +316,7 @@ func TestKeepDrawnMigrations(t *testing.T) {
 	writer.Go(func() { written = s.write(writing, conn) })
 	defer writer.Wait()
 	defer stop()
-	for i, n := 0, cmp.Or(*drawnMigrations, long.Cases(4, 4, 40)); s.compared < n; i++ {
+	for i, n := 0, cmp.Or(*drawnMigrations, long.Cases(4, 4, 60)); s.compared < n; i++ {
 		change := i // each kind comes once before any is drawn
 		if i >= len(marketChanges) {
 			change = s.rand.IntN(len(marketChanges))

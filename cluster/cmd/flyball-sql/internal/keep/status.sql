@@ -30,7 +30,7 @@ SELECT live_table, job,
     CASE WHEN NOT has_process THEN 'stopped'
         WHEN problem IS NOT NULL THEN 'outdated'
         WHEN t.as_of IS NULL OR is_replaced THEN 'loading'
-        WHEN t.as_of < clock_timestamp() - greatest(interval '20 s', interval '5 s' + 1.5 * pause)
+        WHEN t.as_of < clock_timestamp() - greatest(interval '20 s', interval '15 s' + 1.5 * pause)
             OR held_since < clock_timestamp() - interval '1 s'
             OR t.mark < doubt_mark AND doubt_at < clock_timestamp() THEN 'behind'
         ELSE 'live'
