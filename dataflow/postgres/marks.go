@@ -1,10 +1,12 @@
 package postgres
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/jackc/pglogrepl"
 
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
 )
@@ -69,6 +71,28 @@ func (r *reader) checkBeforeMark(l *layout, kind byte) error {
 		}
 	}
 	w.digests, w.checked = digests, end
+	return nil
+}
+
+// A renamedError ends a run of the command keep, which looks at the migration and starts another.
+type renamedError struct{ error }
+
+// NeedsRevision identifies the error for that command.
+func (renamedError) NeedsRevision() {}
+
+// checkNames returns an error if a table or a column has taken the name of one that a job of keep has read in this run.
+// Views follow the objects and not their names, so a reread might publish rows that no view has had.
+func (r *reader) checkNames(all []*binding) error {
+	if !r.hasBegun || r.lost != nil || !r.readsMarks() {
+		return nil
+	}
+	for _, b := range all {
+		t := r.at.Tables[b.step]
+		isOther := func(c boundColumn) bool { return t.Shape.Column(c.Number).Number != c.Number }
+		if t != nil && (t.Shape.OID != b.table.OID || slices.ContainsFunc(b.row, isOther)) {
+			return operator.Permanent(renamedError{fmt.Errorf("table %s or one of its columns was replaced", b.table.SQL)})
+		}
+	}
 	return nil
 }
 

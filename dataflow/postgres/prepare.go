@@ -22,6 +22,9 @@ func (r *reader) prepare() error {
 	if err = r.leaveToCheck(err); err != nil {
 		return err
 	}
+	if err := r.checkNames(all); err != nil {
+		return err
+	}
 	if r.lost == nil {
 		r.at.Started = r.session.server.Started
 	}

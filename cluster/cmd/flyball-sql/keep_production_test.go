@@ -87,8 +87,7 @@ func TestKeepSetUp(t *testing.T) {
 	app.do("CREATE TABLE refunds (id int PRIMARY KEY)",
 		"CREATE OR REPLACE VIEW revenue_view AS SELECT city, sum(price) AS total FROM orders "+
 			"WHERE id NOT IN (TABLE refunds) GROUP BY city")
-	app.do(app.remedy(p))
-	app.awaitAnswer(p, states, "live live")
+	app.do(app.remedy(p), callWait)
 	app.do(`ALTER TABLE "Hidden".secrets FORCE ROW LEVEL SECURITY`)
 	app.want(callWait, "…tally_live…has row security…")
 
@@ -144,6 +143,34 @@ func TestKeepReplacesTable(t *testing.T) {
 
 	a.do("DROP TABLE revenue", callWait)
 	a.follows("revenue", "TABLE revenue_view")
+}
+
+// TestKeepFollowsObjects gives the names of a table and of a column to others, which the view does not read.
+func TestKeepFollowsObjects(t *testing.T) {
+	long.Only(t)
+	a := newAdmin(t, "")
+	p := a.live("revenue")
+	a.do(callWait, `CREATE TABLE changes (row text);
+		CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS
+			'BEGIN INSERT INTO public.changes VALUES (concat(OLD, NEW)); RETURN NULL; END';
+		CREATE TRIGGER note AFTER INSERT OR UPDATE OR DELETE ON revenue_live FOR EACH ROW EXECUTE FUNCTION note()`, callWait)
+	for i, migration := range []string{
+		"ALTER TABLE orders RENAME price TO cost; ALTER TABLE orders ADD price numeric(8,2) DEFAULT 0",
+		"ALTER TABLE orders RENAME TO former; CREATE TABLE orders (LIKE former INCLUDING ALL)",
+	} {
+		// The lock keeps the job from revising its script until it has met the migration.
+		blocker := a.session("SELECT pg_advisory_lock(x'6b656570'::int, 0)")
+		a.do(migration, "SELECT flyball_keep.mark()")
+		p.await(func() string {
+			if strings.Count(p.said(), "flow sql failed") > i {
+				return ""
+			}
+			return lacking(a.answer("SELECT EXISTS (TABLE changes)"), "t")
+		})
+		must(t, blocker.Close(a.ctx))
+		a.do(callWait)
+		a.want("SELECT count(*) FROM changes", "0")
+	}
 }
 
 // TestKeepBesideDump changes views while a long transaction reads their tables.

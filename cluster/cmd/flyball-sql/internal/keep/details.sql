@@ -70,7 +70,9 @@ BEGIN
         SELECT *, (relations || source || target)::oid[] AS reached FROM flyball_keep.views WHERE name = ANY (names)
     ), parts AS MATERIALIZED (
         SELECT c.oid, concat_ws(',', c.oid, relnamespace::regnamespace, relname, relowner, relrowsecurity,
-            relforcerowsecurity, relreplident, relpersistence,
+            relforcerowsecurity, relreplident, relpersistence, has_table_privilege(c.oid, 'SELECT'),
+            (SELECT sum(r.oid::int8) FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid
+                WHERE prrelid = c.oid AND pubname IN (SELECT publication FROM flyball_keep.jobs)),
             CASE relkind WHEN 'r' THEN (SELECT count(*) FROM pg_inherits WHERE inhparent = c.oid) END,
             CASE relkind WHEN 'm' THEN (SELECT rolsuper OR rolbypassrls FROM pg_roles WHERE oid = relowner) END,
             (SELECT sum(xmin::text::int8) FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0),

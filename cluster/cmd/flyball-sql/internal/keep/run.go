@@ -61,7 +61,7 @@ func (w *watcher) goesOn(ctx context.Context, ran *job, err error) bool {
 		w.holdOff = min(2*w.holdOff+time.Second, time.Minute)
 	case isRevised && len(w.job.active()) < len(ran.active()):
 		w.host.Warn(indent("going on without a table that has failed:\n" + err.Error()))
-	case isRevised || w.hasMigrated:
+	case isRevised || w.hasMigrated || errors.As(err, new(interface{ NeedsRevision() })):
 		w.host.Say("that run had the definitions from before a migration; going on with the new ones")
 	case w.hasReconnected || operator.IsUnavailable(err) && !operator.IsPermanent(err):
 		w.host.Warn(indent("starting again after an outage of the database:\n" + err.Error()))
