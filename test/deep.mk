@@ -173,6 +173,16 @@ deep/patroni:
 		POSTGRES_PROGRAMS=$$programs PATRONI_PROGRAMS=$$patroni \
 		$(PART) 'go test -C test/failover $(SLOW) -run TestPatroni . -patroni'
 
+PARTS += keep-tools
+about.keep-tools := Run Django, Alembic and dbt on a database whose views are kept
+paths.keep-tools := $(addprefix cluster/cmd/flyball-sql/,internal/keep keep_tools_test.go testdata/tools) \
+	test/servers/tools.sh
+deep/keep-tools:
+	programs=$$(test/servers/postgres.sh programs "$(SERVERS)/postgres"); \
+		tools=$$(test/servers/tools.sh "$(SERVERS)/tools"); \
+		POSTGRES_PROGRAMS=$$programs TOOLS_PROGRAMS=$$tools \
+		$(PART) 'go test -C cluster/cmd/flyball-sql $(SLOW) -run TestTools . -tools'
+
 # More cases.
 
 # all_cases runs the tagged and untagged tests of some packages with -long.

@@ -1,0 +1,7 @@
+# Appended to dbt_project.yml, this lets keep follow each table that dbt builds anew.
+models:
+  shop:
+    tables:
+      +post-hook:
+        - ALTER TABLE {{ this }} REPLICA IDENTITY FULL
+        - DO $$BEGIN ALTER PUBLICATION flyball ADD TABLE {{ this }}; EXCEPTION WHEN duplicate_object THEN END$$

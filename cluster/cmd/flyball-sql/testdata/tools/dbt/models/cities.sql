@@ -1,0 +1,1 @@
+SELECT city, sum(price) AS total FROM public.orders GROUP BY city

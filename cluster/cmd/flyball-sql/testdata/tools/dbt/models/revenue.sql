@@ -1,0 +1,1 @@
+SELECT city, sum(price) AS total FROM {{ ref('paid') }} GROUP BY city

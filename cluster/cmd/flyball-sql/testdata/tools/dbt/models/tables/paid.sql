@@ -1,0 +1,2 @@
+{{ config(materialized='table') }}
+SELECT id, city, price FROM public.orders WHERE price > 1
