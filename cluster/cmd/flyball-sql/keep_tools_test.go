@@ -229,7 +229,10 @@ func TestToolsDbt(t *testing.T) {
 
 	p.append("dbt_project.yml", read(t, p.dir, "hooks.yml"))
 	p.step("dbt run")
-	p.step("dbt run")
+	p.tool("dbt run --select paid") // drops the view revenue
+	p.follows("marts.revenue_live", "SELECT city, sum(price) FROM marts.paid GROUP BY city")
+	p.step("dbt run --threads 4")
+
 	for model, column := range map[string]string{
 		"tables/paid": "-id AS rank", "tables/history": "-id AS rank",
 		"revenue": "min(rank)", "turnover": "count(*)", "cities": "count(*)",
@@ -242,4 +245,8 @@ func TestToolsDbt(t *testing.T) {
 	p.want("SELECT count(min), count(t.count), count(c.count) FROM marts.revenue_live "+
 		"JOIN marts.turnover_live t USING (city) JOIN marts.cities_live c USING (city)", "2 2 2")
 	p.step("dbt run")
+
+	p.running.stop()
+	p.do("DROP PUBLICATION flyball") // as in a developer's database
+	p.tool("dbt run")
 }

@@ -4,4 +4,5 @@ models:
     tables:
       +post-hook:
         - ALTER TABLE {{ this }} REPLICA IDENTITY FULL
-        - DO $$BEGIN ALTER PUBLICATION flyball ADD TABLE {{ this }}; EXCEPTION WHEN duplicate_object THEN END$$
+        - DO $$BEGIN ALTER PUBLICATION flyball ADD TABLE {{ this }};
+          EXCEPTION WHEN duplicate_object OR undefined_object THEN END$$
