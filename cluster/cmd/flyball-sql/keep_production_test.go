@@ -59,7 +59,7 @@ func TestKeepSetUp(t *testing.T) {
 		ALTER TABLE "Hidden".secrets ENABLE ROW LEVEL SECURITY;
 		CREATE MATERIALIZED VIEW "Hidden".tally AS SELECT count(*) FROM "Hidden".secrets`)
 	out := app.run(3, app.keep("-check"), "revenue: yes", "tally: yes", "pg_dump", "max_slot_wal_keep_size")
-	parts := regexp.MustCompile(`(?s)in the database:\n(.*)\nthen start it.*\nflyball-sql (keep [^\n]*)`).FindStringSubmatch(out)
+	parts := setUpAdvice.FindStringSubmatch(out)
 	root.psql(root.url, parts[1])
 	root.do("ALTER ROLE flyball PASSWORD '" + pgserver.Password + "'")
 
@@ -87,6 +87,11 @@ func TestKeepSetUp(t *testing.T) {
 	app.do("CREATE TABLE refunds (id int PRIMARY KEY)",
 		"CREATE OR REPLACE VIEW revenue_view AS SELECT city, sum(price) AS total FROM orders "+
 			"WHERE id NOT IN (TABLE refunds) GROUP BY city")
+	app.do(app.remedy(p), callWait)
+	app.do("ALTER TABLE refunds DROP CONSTRAINT refunds_pkey")
+	app.awaitAnswer(p, "DELETE FROM refunds; SELECT 'deleted'", "deleted")
+	app.do("ALTER TABLE refunds ADD PRIMARY KEY (id)")
+	app.want(callWait, "…ALTER PUBLICATION…")
 	app.do(app.remedy(p), callWait)
 	app.do(`ALTER TABLE "Hidden".secrets FORCE ROW LEVEL SECURITY`)
 	app.want(callWait, "…tally_live…has row security…")

@@ -306,6 +306,13 @@ func TestKeepRights(t *testing.T) {
 		t.Error("the password is printed or stored")
 	}
 
+	a.do("GRANT SELECT ON revenue TO " + other)
+	p.await(difference)
+	a.do("CREATE OR REPLACE VIEW revenue AS SELECT city, max(price)::numeric AS total FROM orders GROUP BY city", callWait)
+	if strings.Contains(p.said(), "REVOKE") {
+		t.Error("a new definition has taken a grant away")
+	}
+
 	a.do(fmt.Sprintf(`REVOKE ALL ON revenue FROM %s; GRANT SELECT ON orders TO %[1]s;
 		GRANT ALL ON FUNCTION loud TO %[1]s; GRANT SELECT ON revenue, called_live TO %s`, reader, other))
 	p.await(difference)

@@ -127,7 +127,7 @@ func (p *project) mend() {
 			p.t.Fatalf("no remedy in: %s", failure)
 		}
 		for _, a := range advice {
-			if !slices.Contains(done, a[1]) { // keep repeats it until its next check
+			if !slices.Contains(done, a[1]) { // several tables may have it
 				p.t.Log(failure)
 				p.do(a[1])
 				done = append(done, a[1])

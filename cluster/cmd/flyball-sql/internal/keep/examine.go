@@ -31,6 +31,7 @@ func (k *keeper) examine(ctx context.Context, jobs []*job, j *job, v *view) erro
 	if err := checkLoops(c, jobs, v); err != nil {
 		return err
 	}
+	v.reach(relationsOf(c)) // if it fails, its stamp will show a remedy
 	if now.IsSecured, err = k.db.checkReaders(ctx, c, v.Source.OID); err != nil {
 		return err
 	}
@@ -44,7 +45,7 @@ func (k *keeper) examine(ctx context.Context, jobs []*job, j *job, v *view) erro
 	if err == nil {
 		*v = now
 	} else if v.isNew() { // for -check
-		v.Relations, v.Functions, v.Warning, v.remarks = now.Relations, now.Functions, now.Warning, now.remarks
+		v.Functions, v.Warning, v.remarks = now.Functions, now.Warning, now.remarks
 	}
 	return err
 }
@@ -112,6 +113,11 @@ func relationsOf(c *imports.Closure) (oids []uint32) {
 		}
 	}
 	return oids
+}
+
+// reach adds to the relations of a view.
+func (v *view) reach(oids []uint32) {
+	v.Relations = slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.Relations, oids))))
 }
 
 func functionsOf(c *imports.Closure) (oids []uint32) {

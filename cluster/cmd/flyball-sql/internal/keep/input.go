@@ -91,11 +91,7 @@ func (d *database) revive(ctx context.Context, j *job, v *view) (*imports.Closur
 		return nil, err
 	}
 	v.Functions = functionsOf(c)
-	for _, t := range c.Tables { // they may have been recreated
-		if !slices.Contains(v.Relations, t.OID) {
-			v.Relations = append(v.Relations, t.OID)
-		}
-	}
+	v.reach(relationsOf(c)) // they may have been recreated
 	return c, nil
 }
 

@@ -22,7 +22,8 @@ SELECT v.name, t.oid::regclass::text, r.* FROM flyball_keep.views v JOIN pg_clas
 LEFT JOIN pg_class s ON s.oid = source, LATERAL (
 	WITH grants AS (
 		SELECT rel, grantee, CASE grantee WHEN 0 THEN 'public' ELSE pg_get_userbyid(grantee) END AS role, attname,
-			jsonb_build_object('Role', ` + granteeSQL + `, 'Column', '(' || quote_ident(attname) || ')') AS entry
+			jsonb_build_object('Role', ` + granteeSQL + `,
+				'Column', coalesce('(' || quote_ident(attname) || ')', '')) AS entry
 		FROM (
 			VALUES (s.oid, NULL::name, coalesce(s.relacl, acldefault('r', s.relowner))), (t.oid, NULL, t.relacl)
 			UNION ALL SELECT attrelid, attname, attacl FROM pg_attribute

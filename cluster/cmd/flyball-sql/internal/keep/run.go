@@ -26,6 +26,8 @@ func (k *keeper) run(ctx context.Context, names []string) error {
 		err := w.runScript(ctx)
 		if ctx.Err() == nil && err != nil {
 			w.lookForCause(ctx, err)
+		} else if err != nil && isOutdated(running) { // the next start will not meet the cause
+			err = nil
 		}
 		if w.job == nil {
 			return errRemoved
@@ -70,6 +72,18 @@ func (w *watcher) goesOn(ctx context.Context, ran *job, err error) bool {
 		return false
 	}
 	return true
+}
+
+// isOutdated reports whether a migration or a command has overtaken the script of a job. It is for a process that ends.
+func isOutdated(j *job) (is bool) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	const query = `SELECT version <> $2 OR EXISTS (
+		SELECT FROM flyball_keep.stamps(ARRAY(SELECT name FROM flyball_keep.views WHERE job = $1)) s
+		JOIN flyball_keep.tables t ON t.name = view_name WHERE t.stamp <> s.stamp) FROM flyball_keep.jobs WHERE name = $1`
+	var d database
+	defer d.close()
+	return d.connect(ctx) == nil && d.QueryRow(ctx, query, j.Name, j.Version).Scan(&is) == nil && is
 }
 
 func (w *watcher) lacksState(ctx context.Context) bool {

@@ -128,9 +128,11 @@ func withoutSetup(err error) (rest error) {
 }
 
 // withdrawTables has the statements that let the application update the tables of job $1's suspended views again. They
-// change only its own publication, which matches $2. The run would do so, but only after it has restored its state.
+// change only its own publication, which matches $2, or publication $3 if the user owns that. The run would change the
+// first, but only after it has restored its state.
 const withdrawTables = `
 SELECT format('ALTER PUBLICATION %I DROP TABLE ONLY %s', pubname, c.oid::regclass)
 FROM pg_publication p JOIN pg_publication_rel ON prpubid = p.oid JOIN pg_class c ON c.oid = prrelid
-WHERE pubname ~ $2 AND c.oid IN (SELECT unnest(relations) FROM flyball_keep.views WHERE job = $1 AND is_suspended)
+WHERE (pubname ~ $2 OR pubname = $3 AND pg_get_userbyid(pubowner) = current_user)
+	AND c.oid IN (SELECT unnest(relations) FROM flyball_keep.views WHERE job = $1 AND is_suspended)
 	AND ` + lacksIdentity

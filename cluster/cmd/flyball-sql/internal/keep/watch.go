@@ -163,5 +163,5 @@ func (w *watcher) withdraw(ctx context.Context) error {
 	if len(j.active()) == len(j.views) {
 		return nil
 	}
-	return w.db.atomically(ctx, func() error { return w.db.execEach(ctx, withdrawTables, j.Name, j.slots()) })
+	return w.db.atomically(ctx, func() error { return w.db.execEach(ctx, withdrawTables, j.Name, j.slots(), j.Publication) })
 }
