@@ -60,7 +60,7 @@ func messages() []any {
 		AskWatermark{}, Follow{7, []operator.Timestamp{8}}, WatermarkReached{task, 2, 9, true},
 		SplitsRequested{TaskID{}, 2}, EventTimeReached{task, 3, operator.MinTimestamp, true}, Ended{}, Ended{task},
 		Acked{Task: task, Checkpoint: 5, Part: part, Dirty: 7, State: 8, Alignment: 9, Disk: took},
-		Filled{4}, Waiting{4, true}, Lagging{task, time.Second, true, time.Millisecond}, Settled{5, true},
+		Filled{4}, Waiting{4, true, true}, Lagging{task, time.Second, true, time.Millisecond}, Settled{5, true},
 		AppendLog{snapshot.LogEntry{ID: 7, Commit: &snapshot.Commit{Tasks: []snapshot.TaskSnapshot{part}}}},
 		Committed{task, 2, took}, BatchRead{1, 2}, BatchPassed{3}, StateOverLimit{"b", 1 << 50, 7, "full"},
 		SplitsGone{"in", "b", []string{"a", "c"}},

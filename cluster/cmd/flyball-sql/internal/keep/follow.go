@@ -110,13 +110,13 @@ func (w *watcher) followCatalog(ctx context.Context) error {
 	return nil
 }
 
-// revise revises a job. If that leaves its script as it is, it suspends a table that has refused a commit.
+// revise revises a job. Then it suspends a table that has refused a commit.
 func (w *watcher) revise(ctx context.Context, jobs []*job, j *job, isDue func(*view) bool) error {
 	r := revision{keeper: w.keeper, jobs: jobs, job: j, isDue: isDue}
 	if err := r.run(ctx); err != nil {
 		return err
 	}
-	if j.Script != w.job.Script || !w.follower.refusal.suspend(j) {
+	if !w.follower.refusal.suspend(j) {
 		return nil
 	}
 	r.isDue = noView

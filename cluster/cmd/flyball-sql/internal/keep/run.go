@@ -25,7 +25,7 @@ func (k *keeper) run(ctx context.Context, names []string) error {
 		w.hasMigrated, w.hasReconnected = false, false
 		err := w.runScript(ctx)
 		if ctx.Err() == nil && err != nil {
-			w.lookForCause(ctx, err)
+			w.lookForCause(ctx, refusalIn(err, running.Script))
 		} else if err != nil && isOutdated(running) { // the next start will not meet the cause
 			err = nil
 		}
@@ -96,9 +96,9 @@ func (w *watcher) mustBegin() bool { return w.isSetBack || w.damage != nil || w.
 
 // lookForCause revises the job after a failed run. A migration may be the cause, even one that the stamp does not show.
 // It may also be still under way, and so make a revision fail.
-func (w *watcher) lookForCause(ctx context.Context, failure error) {
+func (w *watcher) lookForCause(ctx context.Context, r *refusal) {
 	f := &w.follower
-	f.refusal = refusalIn(failure)
+	f.refusal = r
 	defer func() { f.refusal = nil }()
 	for attempt := 1; ; attempt++ {
 		f.retry, f.isThorough = time.Time{}, true

@@ -117,12 +117,13 @@ func (o *observation) warningFor(j *job, v *view) string {
 
 // A refusal is the failure of a commit because of one table, such as by a foreign key or a trigger of the user.
 type refusal struct {
-	table uint32
-	cause string // without values
+	table  uint32
+	cause  string // without values
+	script string // of the run
 }
 
-// refusalIn returns the refusal that has ended a run, or nil.
-func refusalIn(err error) *refusal {
+// refusalIn returns the refusal that has ended the run of a script, or nil.
+func refusalIn(err error, script string) *refusal {
 	var e interface {
 		error
 		TableOID() uint32
@@ -131,13 +132,17 @@ func refusalIn(err error) *refusal {
 		return nil
 	}
 	cause, _ := operator.Redact(e)
-	return &refusal{e.TableOID(), cause}
+	return &refusal{e.TableOID(), cause, script}
 }
 
-// suspend suspends the table of a refusal, which may be nil. It reports whether the job has written that table.
+// suspend suspends the table of a refusal, which may be nil, and reports whether it has. A job with another script gets
+// a new attempt, because the migration behind that script may be the cause, as when it has renamed a label.
 func (r *refusal) suspend(j *job) bool {
+	if r == nil || r.script != j.Script {
+		return false
+	}
 	for _, v := range j.active() {
-		if r != nil && v.written().OID == r.table {
+		if v.written().OID == r.table {
 			v.IsRefused = true
 			v.suspend("it has refused a change: " + r.cause + "\ndrop the constraint, unique index or trigger that " +
 				"refuses it; or remove the cause, and start keep again")
