@@ -370,9 +370,9 @@ measure/wait: ## Compare the time until a write shows in a kept view with that o
 	programs=$$(test/servers/postgres.sh programs "$(SERVERS)/postgres"); POSTGRES_PROGRAMS="$$programs" \
 		go test -C cluster/cmd/flyball-sql -count=1 -v -run TestKeepSpeed . -long -orders 1000000 -waits 500 $(FLAGS)
 
-measure/keep: ## Compare the WAL and the waits of flyball-sql keep with those of release 0.6.0 (4 minutes)
+measure/keep: ## Compare the WAL and the waits of flyball-sql keep with those of release 0.6.0 (9 minutes)
 	programs=$$(test/servers/postgres.sh programs "$(SERVERS)/postgres"); POSTGRES_PROGRAMS="$$programs" \
-		go test -tags servers -count=1 -v -run 'TestKeepWrites|TestKeepWaits' ./test/released -long $(FLAGS)
+		go test -tags servers -count=1 -timeout 0 -v -run 'TestKeepWrites|TestKeepWaits' ./test/released -long $(FLAGS)
 
 measure/kafka: ## Compare a flow from Kafka to Kafka with Flink's, in out/kafka.md; needs Java and Maven
 	@mkdir -p out

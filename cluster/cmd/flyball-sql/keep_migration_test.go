@@ -3,6 +3,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -119,4 +120,49 @@ func TestKeepFollowsSettings(t *testing.T) {
 	a.do(alter+" SET datestyle = 'ISO, DMY'", alter+" SET timezone = 'Asia/Tokyo'", callWait)
 	a.want("SELECT due, at AT TIME ZONE 'UTC' FROM dues_live", "2026-04-03 2026-04-02 15:00:00")
 	a.run(0, a.keep("-verify"))
+}
+
+// TestKeepFollowsLateNames creates objects that take the names in the text of a function.
+func TestKeepFollowsLateNames(t *testing.T) {
+	long.Only(t)
+	a := newAdmin(t, stockSQL+`CREATE SCHEMA first; CREATE SCHEMA lib; CREATE SCHEMA next; CREATE DOMAIN amount AS numeric;
+		CREATE FUNCTION scale_up(x numeric) RETURNS numeric LANGUAGE sql AS 'SELECT x * 2.25';
+		CREATE FUNCTION lib.fee() RETURNS int LANGUAGE sql RETURN 1;
+		CREATE FUNCTION next.fee() RETURNS int LANGUAGE sql RETURN 2;
+		CREATE FUNCTION worth(x int) RETURNS numeric LANGUAGE sql SET search_path = first, public
+			AS 'SELECT scale_up(x)::amount + lib.fee() + (SELECT count(*) FROM orders)';
+		CREATE VIEW worths AS SELECT id, worth(n) FROM stock`)
+	a.live("worths")
+	for _, migration := range []string{
+		"CREATE FUNCTION scale_up(x int) RETURNS numeric LANGUAGE sql AS 'SELECT x * 5.25'",
+		"ALTER SCHEMA lib RENAME TO former; ALTER SCHEMA next RENAME TO lib",
+		"DROP DOMAIN amount; CREATE DOMAIN amount AS int",
+		"CREATE TABLE first.orders (id int PRIMARY KEY)",
+	} {
+		a.do(callWait, callWait, migration, callWait)
+		a.want("SELECT * FROM worths_live ORDER BY id", a.answer("SELECT * FROM worths ORDER BY id"))
+	}
+}
+
+// TestKeepLosesSchema takes the right to use the schema of one view away.
+func TestKeepLosesSchema(t *testing.T) {
+	long.Only(t)
+	a := newAdmin(t, "CREATE SCHEMA depot; SET search_path = depot;"+stockSQL+countSQL+"RESET search_path")
+	user := a.logIn()
+	a.do(fmt.Sprintf(`GRANT ALL ON SCHEMA depot TO %s; GRANT ALL ON depot.counts TO %[1]s;
+		ALTER TABLE orders OWNER TO %[1]s; ALTER TABLE depot.stock OWNER TO %[1]s`, user))
+	p := a.live("revenue depot.counts")
+	for _, migration := range []string{
+		"REVOKE USAGE ON SCHEMA depot FROM " + user,
+		"DROP SCHEMA depot CASCADE; CREATE SCHEMA depot; SET LOCAL search_path = depot;" + stockSQL + countSQL +
+			fmt.Sprintf("ALTER TABLE stock OWNER TO %s; GRANT ALL ON counts TO %[1]s", user),
+	} {
+		a.do(callWait, migration, "UPDATE depot.stock SET n = n + 1; UPDATE orders SET price = price + 1",
+			waitFor("revenue_live"))
+		a.want("SELECT count(*) FROM (TABLE revenue EXCEPT TABLE revenue_live) x", "0")
+		a.want(callWait, "…depot.counts… is no longer updated…")
+		a.do(a.remedy(p))
+		a.awaitAnswer(p, states, "live live")
+		a.follows("depot.counts_live", "TABLE depot.stock")
+	}
 }

@@ -107,6 +107,52 @@ func TestKeepSetUp(t *testing.T) {
 	root.awaitAnswer(p, statusOf("revenue", "warning IS NULL"), "t")
 }
 
+// TestKeepAfterSetUp gives the commands of an owner whose job has a user of its own, and follows their remedies.
+func TestKeepAfterSetUp(t *testing.T) {
+	long.Only(t)
+	t.Parallel()
+	server := pgserver.Start(t)
+	root := adminOf(t, server.URL(), fmt.Sprintf("CREATE ROLE app LOGIN PASSWORD '%s'; "+
+		"ALTER DATABASE postgres OWNER TO app", pgserver.Password))
+	app := adminOf(t, urlFor(t, server.URL(), "app"), ordersSQL+stockSQL+countSQL)
+	setUp := func(args string) *process {
+		t.Helper()
+		parts := setUpAdvice.FindStringSubmatch(app.run(3, app.keep("-check "+args)))
+		root.psql(root.url, parts[1])
+		root.do("ALTER ROLE flyball PASSWORD '" + pgserver.Password + "'")
+		p := app.start(strings.Replace(parts[2], "URL", urlFor(t, server.URL(), "flyball"), 1))
+		p.awaitText("is live")
+		return p
+	}
+	first, second := setUp("revenue"), setUp("-job second counts")
+	app.follows("counts_live", "TABLE counts")
+	app.run(0, app.keep("-plain"), "counts_live")
+
+	keeper := adminOf(t, urlFor(t, server.URL(), "flyball"), "")
+	advised := func(out string) string { return regexp.MustCompile(`(?:run|with): (.*)`).FindStringSubmatch(out)[1] }
+	keeper.do("DELETE FROM counts_live")
+	app.do(advised(keeper.run(1, keeper.keep("-verify counts"))))
+	keeper.run(3, keeper.keep("-verify counts"))
+
+	first.stop()
+	second.stop()
+	root.do("REASSIGN OWNED BY flyball TO app") // as pg_restore --clean --no-owner does
+	keeper.run(1, keeper.keep(""), "run keep -remove as that user")
+	root.do(advised(app.run(1, app.keep("-remove -job second"))))
+	app.run(0, app.keep("-remove -job second"))
+	root.do(advised(app.run(1, app.keep("-remove"))))
+	app.do(regexp.MustCompile(`DROP PUBLICATION.*`).FindString(app.run(0, app.keep("-remove"))))
+	root.want("SELECT count(*) FROM pg_replication_slots", "0")
+	p := setUp("revenue")
+	app.follows("revenue_live", "TABLE revenue")
+
+	root.do("DROP SCHEMA flyball_keep CASCADE")
+	p.awaitText("the job has been removed")
+	root.awaitAnswer(p, "SELECT bool_or(active) FROM pg_replication_slots", "f")
+	root.do(advised(p.said()[strings.Index(p.said(), "the job has been removed"):]))
+	root.want("SELECT count(*) FROM pg_replication_slots", "0")
+}
+
 func TestKeepOnStandby(t *testing.T) {
 	long.Only(t)
 	t.Parallel()

@@ -24,14 +24,14 @@ func (h *halver) moveAll(ctx context.Context, w *Write) error {
 	moves, leaving := p.movesBetween(old, new)
 	h.hasMoved[p] = len(moves) > 0
 
-	blocked, conflict, err := h.tryMoves(ctx, p, moves)
+	blocked, conflict, err := h.tryMoves(ctx, w, moves)
 	if err == nil && len(blocked) > 0 {
-		_, _, err = h.tryMoves(ctx, p, leaving)
+		_, _, err = h.tryMoves(ctx, w, leaving)
 	}
 	for before := 0; err == nil && len(blocked) != before; {
 		before = len(blocked)
 		slices.Reverse(blocked) // a chain in which each waits for the next then takes one more round
-		blocked, conflict, err = h.tryMoves(ctx, p, blocked)
+		blocked, conflict, err = h.tryMoves(ctx, w, blocked)
 	}
 	if err == nil && len(blocked) > 0 && p.isParent { // a deletion and an insertion would succeed, but could cascade
 		err = w.Refuse(fmt.Sprint("moves-", p.Table.OID), fmt.Sprintf("update of %d rows", len(blocked)),
@@ -71,12 +71,20 @@ func (h *halver) stageAll(ctx context.Context, w *Write) error {
 
 // tryMoves makes the moves that the table takes. It returns those that need a unique value of another row, and the
 // refusal of one.
-func (h *halver) tryMoves(ctx context.Context, p *Plan, all []move) (blocked []move, conflict, err error) {
+//
+// The values that a constraint refuses will fail in their upsert, too. But a trigger may refuse only the update, and a
+// deletion with an insertion must not bypass it.
+func (h *halver) tryMoves(ctx context.Context, w *Write, all []move) (blocked []move, conflict, err error) {
+	p := w.Plan
 	for portion := range slices.Chunk(all, maxMoves) {
 		err := bisect(portion, func(some []move) error {
 			err := h.guarded(ctx, func() error { return h.exec(ctx, p.moving(some)) })
-			if e, ok := errors.AsType[*pgconn.PgError](err); ok && len(some) == 1 && isDuplicate(e) {
+			switch e, _ := errors.AsType[*pgconn.PgError](err); {
+			case len(some) > 1 || !IsRefusal(err):
+			case isDuplicate(e):
 				blocked, conflict = append(blocked, some[0]), err
+			case e.Where != "" && some[0].new != nil: // a function has raised it
+				return w.Refuse(fmt.Sprintf("move-%d-%d", p.Table.OID, some[0].new.n), "update of a row", explain(p, err))
 			}
 			return err
 		})

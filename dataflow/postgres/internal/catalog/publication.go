@@ -28,6 +28,7 @@ type Member struct {
 	Entry     uint32  // OID of the entry for the table, or of the publication if it has whole schemas
 	Columns   []int16 // nil unless the entry lists them
 	HasFilter bool
+	IsHidden  bool // the user may not use its schema
 }
 
 // Columns that only some versions have are read through to_jsonb.
@@ -49,7 +50,7 @@ WITH RECURSIVE p AS (SELECT * FROM pg_catalog.pg_publication WHERE pubname = $1)
 		JOIN pg_catalog.pg_class c ON c.oid = inhrelid AND relispartition
 ), found AS (SELECT oid, bool_and(oid = top) AS is_top, bool_or(is_whole) AS is_whole FROM lines GROUP BY oid)
 SELECT c.oid, format('%I.%I', nspname, relname), coalesce(r.oid, p.oid), nullif(to_jsonb(r) -> 'prattrs', 'null'),
-	to_jsonb(r) ->> 'prqual' IS NOT NULL AND NOT is_whole
+	to_jsonb(r) ->> 'prqual' IS NOT NULL AND NOT is_whole, NOT has_schema_privilege(relnamespace, 'USAGE')
 FROM found JOIN pg_catalog.pg_class c USING (oid) JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace CROSS JOIN p
 LEFT JOIN pg_catalog.pg_publication_rel r ON prpubid = p.oid AND prrelid = c.oid
 WHERE CASE WHEN pubviaroot THEN is_top ELSE relkind <> 'p' END`
@@ -147,10 +148,11 @@ func (s *Server) breaksUpdates(p *Publication, t *Table) bool {
 	return s.Version >= 18 && !p.HasGenerated && t.logsGenerated()
 }
 
-// Withdraw returns the statements that remove all other tables from a publication. Each locks only one table.
+// Withdraw returns the statements that remove all other tables from a publication. Each locks only one table. A
+// table that the user may not name stays, and the source ignores its changes.
 func (p *Publication) Withdraw(keep []*Table) (statements []string) {
 	for oid, m := range p.Members {
-		if !slices.ContainsFunc(keep, func(t *Table) bool { return t.OID == oid }) {
+		if !m.IsHidden && !slices.ContainsFunc(keep, func(t *Table) bool { return t.OID == oid }) {
 			statements = append(statements, "ALTER PUBLICATION "+p.sql()+" DROP TABLE "+m.SQL)
 		}
 	}

@@ -201,6 +201,24 @@ func TestMovesWithSecondIndex(t *testing.T) {
 	})
 }
 
+// TestRefusedMove has a trigger that refuses updates, but would accept a deletion and an insertion.
+func TestRefusedMove(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, saleTables)
+	a := auditor{s, map[string]audited{"hidden": auditedResults["hidden"]}}
+	script := saleSource + sinksOf(a.queries())
+	s.must(s.start(script))
+	a.equip()
+	s.sql(`CREATE FUNCTION veto() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''vetoed''; END';
+		CREATE TRIGGER veto BEFORE UPDATE ON hidden FOR EACH ROW EXECUTE FUNCTION veto()`)
+	a.check("a veto", func() {
+		s.sql("UPDATE sales SET price = price + 1 WHERE id = 1")
+		s.refuses(s.job.Wait(), "vetoed")
+		s.sql("DROP TRIGGER veto ON hidden")
+		s.must(s.start(script))
+	})
+}
+
 // TestIndexDuringCommit adds an index and a foreign key while a commit waits for the table.
 func TestIndexDuringCommit(t *testing.T) {
 	t.Parallel()

@@ -63,33 +63,27 @@ func (k *keeper) check(ctx context.Context, names []string) error {
 		fmt.Fprintf(out, "%d of %d views can be kept\n", len(fit), len(views))
 	}
 	if len(fit) > 0 {
-		if err := k.advise(ctx, j, fit, len(jobs) == 0); err != nil {
+		if err := k.printSetup(ctx, j, fit, len(jobs) == 0, setup != nil); err != nil {
 			return err
+		}
+		warnings, err := k.db.serverWarnings(ctx)
+		if err != nil {
+			return err
+		}
+		for _, text := range warnings {
+			fmt.Fprintln(out, "warning:", text)
 		}
 	}
 	switch refused := len(views) - len(fit); {
 	case setup != nil && (errors.As(setup, new(setupError)) || len(names) > 0):
-		return &command.ExitError{Code: exitNo, Err: fmt.Errorf("%d of %d views would qualify after the set-up; "+
-			"this user cannot keep them yet:\n    %w", len(fit), len(views), indented{setup})}
+		return &command.ExitError{Code: exitNo, Err: fmt.Errorf("%d of %d views would qualify with the set-up "+
+			"above, which takes the place of the following remedies. As it is, this user cannot keep them:\n    %w", len(fit), len(views), indented{setup})}
 	case setup != nil:
 		fmt.Fprintf(out, "%d of %d views can be kept after the set-up\n", len(fit), len(views))
 	case refused > 0 && len(names) > 0:
 		return &command.ExitError{Code: exitNo, Err: fmt.Errorf("%d of %d views cannot be kept", refused, len(views))}
 	}
 	return nil
-}
-
-// advise prints the administrator's script for some views, and the warnings about the server.
-func (k *keeper) advise(ctx context.Context, j *job, views []*view, isFirst bool) error {
-	out := k.host.Stdout()
-	if err := k.printSetup(ctx, out, j, views, isFirst); err != nil {
-		return err
-	}
-	warnings, err := k.db.serverWarnings(ctx)
-	for _, text := range warnings {
-		fmt.Fprintln(out, "warning:", text)
-	}
-	return err
 }
 
 // candidates returns the views with some names, or without a name all.

@@ -33,6 +33,8 @@ type database struct {
 	*pgx.Conn
 	address  string // a URL, env:NAME or @FILE
 	defaults string // with which the session has begun; see defaultsSQL
+	// onlyReads says that the command changes nothing, so a member of the jobs' user may give it.
+	onlyReads bool
 }
 
 // export sets the variables to the present URL.

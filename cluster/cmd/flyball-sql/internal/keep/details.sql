@@ -67,10 +67,22 @@ SET search_path = pg_catalog, pg_temp SET plan_cache_mode = force_generic_plan S
 BEGIN
     RETURN QUERY
     WITH chosen AS (
-        SELECT *, (relations || source || target)::oid[] AS reached FROM flyball_keep.views WHERE name = ANY (names)
+        SELECT v.*, (relations || source || target)::oid[] AS reached, functions <> '{}' OR follows_query AS binds_late
+        FROM flyball_keep.views v LEFT JOIN flyball_keep.view_details USING (name) WHERE name = ANY (names)
+    ), schemas AS (
+        SELECT oid, xmin AS born FROM pg_namespace WHERE nspname !~ '^pg_(toast|temp)'
+    ), candidates AS (
+        -- The names in a function's text or a stored query are looked up at each use, so any new object may take one.
+        SELECT sum(born::text::int8) AS digest FROM (
+            TABLE schemas
+            UNION ALL SELECT pronamespace, xmin FROM pg_proc WHERE oid >= 16384 AND prokind <> 'p'
+            UNION ALL SELECT oprnamespace, xmin FROM pg_operator WHERE oid >= 16384
+            UNION ALL SELECT typnamespace, xmin FROM pg_type WHERE oid >= 16384 AND typtype IN ('d', 'e')
+        ) o WHERE o.oid IN (SELECT oid FROM schemas)
     ), parts AS MATERIALIZED (
         SELECT c.oid, concat_ws(',', c.oid, relnamespace::regnamespace, relname, relowner, relrowsecurity,
             relforcerowsecurity, relreplident, relpersistence, has_table_privilege(c.oid, 'SELECT'),
+            has_schema_privilege(relnamespace, 'USAGE'),
             (SELECT sum(r.oid::int8) FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid
                 WHERE prrelid = c.oid AND pubname IN (SELECT publication FROM flyball_keep.jobs)),
             CASE relkind WHEN 'r' THEN (SELECT count(*) FROM pg_inherits WHERE inhparent = c.oid) END,
@@ -81,7 +93,12 @@ BEGIN
             (SELECT sum(xmin::text::int8) FROM pg_rewrite WHERE ev_class = c.oid)) AS part
         FROM pg_class c WHERE c.oid = ANY (ARRAY(SELECT unnest(reached) FROM chosen))
     )
-    SELECT name, md5(concat_ws(';', to_regclass(source_name)::oid, to_regclass(name)::oid,
+    SELECT name, md5(concat_ws(';',
+        ARRAY(SELECT (SELECT oid FROM pg_class WHERE relname = p[2]::name -- to_regclass would need USAGE on the schema
+            AND relnamespace = to_regnamespace(quote_ident(p[1]))) FROM unnest(ARRAY[source_name, name]) n, parse_ident(n) p),
+        CASE WHEN binds_late THEN (TABLE candidates) END,
+        CASE WHEN binds_late THEN (SELECT sum(other.oid::int8) FROM pg_class c JOIN pg_class other USING (relname)
+            WHERE c.oid = ANY (reached) AND other.relpersistence <> 't') END,
         ARRAY(SELECT part FROM parts WHERE oid = ANY (reached) ORDER BY oid),
         (SELECT sum(xmin::text::int8) FROM pg_proc WHERE oid = ANY (functions)),
         (SELECT sum(xmin::text::int8) FROM pg_depend

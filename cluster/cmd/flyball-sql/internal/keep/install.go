@@ -36,12 +36,12 @@ const (
 // inspect returns the state of the schema. That must belong to the user.
 func (d *database) inspect(ctx context.Context) (installation, error) {
 	const query = `SELECT coalesce(obj_description(oid, 'pg_namespace'), ''), nspowner::regrole::text,
-		pg_get_userbyid(nspowner) = current_user,
+		pg_get_userbyid(nspowner) = current_user OR $1 AND pg_has_role(nspowner, 'USAGE'),
 		EXISTS (SELECT FROM pg_class WHERE relnamespace = n.oid AND relname = 'job_details')
 		FROM pg_namespace n WHERE nspname = 'flyball_keep'`
 	var comment, owner string
 	var isOwn, hasDetails bool
-	switch err := d.QueryRow(ctx, query).Scan(&comment, &owner, &isOwn, &hasDetails); {
+	switch err := d.QueryRow(ctx, query, d.onlyReads).Scan(&comment, &owner, &isOwn, &hasDetails); {
 	case errors.Is(err, pgx.ErrNoRows):
 		return notInstalled, nil
 	case err != nil:
@@ -50,7 +50,8 @@ func (d *database) inspect(ctx context.Context) (installation, error) {
 		return notInstalled, fmt.Errorf("the schema flyball_keep lacks the comment %q; use the release that has made "+
 			"it, or rename the schema if it is yours", signature)
 	case !isOwn:
-		return notInstalled, fmt.Errorf("user %s keeps the views of this database; connect as that user", owner)
+		return notInstalled, fmt.Errorf("user %s keeps the views of this database; connect as that user. If a "+
+			"restore has made it the owner, run keep -remove as that user, and then name the views again", owner)
 	case !hasDetails:
 		return lacksDetails, nil
 	}

@@ -88,6 +88,7 @@ func (k *keeper) execute(ctx context.Context, views []string) error {
 	}
 	adviseKeep()
 	defer k.db.close()
+	k.db.onlyReads = k.Check || k.Plain
 	if !k.Check && !k.Verify && !k.Remove && !k.Plain {
 		return k.run(ctx, views)
 	}

@@ -76,6 +76,9 @@ func (k *keeper) removeViews(ctx context.Context, jobName string, views []*view)
 	} else if isWhole {
 		fmt.Fprintf(out, "removed job %q, its slot and its state\n", j.Name)
 	}
+	if isWhole && j.Publication != "" && len(jobs) == 1 {
+		fmt.Fprintf(out, "unless something else needs its publication, run: DROP PUBLICATION %s;\n", identifier(j.Publication))
+	}
 	return nil
 }
 
@@ -112,8 +115,8 @@ WHERE relname = 'flyball_ledger' AND has_schema_privilege(relnamespace, 'USAGE')
 
 const (
 	dropPublications = "SELECT format('DROP PUBLICATION %I', pubname) FROM pg_publication WHERE pubname ~ $1"
-	dropSlots        = `SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots
-		WHERE slot_name ~ $1 AND database = current_database()`
+	dropSlots        = "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots " +
+		"WHERE slot_name ~ $1 AND database = current_database()"
 )
 
 // lockJob takes the lock of a job until the transaction ends, unless a process has it. It gives the sessions of one
@@ -157,8 +160,15 @@ func (d *database) dropJob(ctx context.Context, j *job) error {
 	if err := d.uninstall(ctx); err != nil {
 		return err
 	}
-	return d.exec(ctx, dropSlots, j.slots())
+	err := d.exec(ctx, dropSlots, j.slots())
+	if serverError(err).Code == insufficientPrivilege {
+		return fmt.Errorf("the user may not drop the job's slot; first have an administrator run: %s", j.slotRemoval())
+	}
+	return err
 }
+
+// slotRemoval returns the statement that drops the slots of a job, for people.
+func (j *job) slotRemoval() string { return strings.Replace(dropSlots, "$1", literal(j.slots()), 1) }
 
 // deleteState deletes the objects that a job has made in the database, except its slot and the rows of its tables. It
 // needs no help from the state, which may be lost or on another machine.

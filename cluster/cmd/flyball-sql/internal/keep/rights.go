@@ -17,7 +17,7 @@ const granteeSQL = `CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::tex
 // read theirs. Where the catalog does not tell which tables or columns a reader needs, all count.
 //
 // A new grant waits while the table may have the rows of an earlier definition, which its role never could read.
-const listRights = `
+var listRights = `
 SELECT v.name, t.oid::regclass::text, r.* FROM flyball_keep.views v JOIN pg_class t ON t.oid = target
 LEFT JOIN pg_class s ON s.oid = source, LATERAL (
 	WITH grants AS (
@@ -57,7 +57,7 @@ LEFT JOIN pg_class s ON s.oid = source, LATERAL (
 			))
 		ORDER BY 1
 	), ARRAY(SELECT DISTINCT entry FROM grants WHERE rel = t.oid), granted,
-	t.oid IS NOT DISTINCT FROM to_regclass(v.name) AND NOT is_closed
+	t.oid IS NOT DISTINCT FROM ` + oidOf("v.name") + ` AND NOT is_closed
 ) r
 WHERE job = $1 AND (s.oid IS NOT NULL OR is_closed)`
 

@@ -10,7 +10,11 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-var errRemoved = errors.New("the job has been removed from the database")
+// removed returns the error for a job that its database no longer has.
+func (j *job) removed() error {
+	return fmt.Errorf("the job has been removed from the database. After pg_restore, start keep again; otherwise see "+
+		"that its slot is gone, with: %s", j.slotRemoval())
+}
 
 // run adds views to a job, and runs it until ctx ends.
 func (k *keeper) run(ctx context.Context, names []string) error {
@@ -30,7 +34,7 @@ func (k *keeper) run(ctx context.Context, names []string) error {
 			err = nil
 		}
 		if w.job == nil {
-			return errRemoved
+			return running.removed()
 		}
 		if ctx.Err() != nil || !w.goesOn(ctx, running, err) {
 			k.host.Say("the tables keep their rows. While the job has no process, the server retains WAL for it; "+

@@ -3,17 +3,19 @@ package keep
 import (
 	"context"
 	"fmt"
-	"io"
 	"strings"
 )
 
 // Names that the script of -check gives to a new user and a new publication.
 const ownUser, ownPublication = "flyball", "flyball"
 
-// describeUser says whether the user is a superuser or has the rights of an owner of one of the relations $1.
+// describeUser has the user of the database's jobs, or else the present one. It says whether that is a superuser or has
+// the rights of an owner of one of the relations $1.
 const describeUser = `
-SELECT current_user::text, rolsuper OR EXISTS (SELECT FROM pg_class WHERE oid = ANY ($1) AND pg_has_role(relowner, 'USAGE'))
-FROM pg_roles WHERE rolname = current_user`
+SELECT rolname::text,
+	rolsuper OR EXISTS (SELECT FROM pg_class WHERE oid = ANY ($1) AND pg_has_role(r.oid, relowner, 'USAGE'))
+FROM pg_roles r WHERE rolname = coalesce(
+	(SELECT pg_get_userbyid(nspowner) FROM pg_namespace WHERE nspname = 'flyball_keep'), current_user)`
 
 // listSetup has the statements that role $4, which need not exist, lacks to keep the views $3. These reach the relations
 // $1 and the functions $2. Their tables go into publication $5, unless that is empty.
@@ -74,9 +76,10 @@ SELECT statement FROM k, LATERAL (
 		AND NOT r.rolsuper AND rolname !~ '^pg_' AND (pg_has_role(r.oid, me, 'USAGE') OR pg_has_role(me, r.oid, 'MEMBER')) IS NOT TRUE
 ) s (place, statement) WHERE statement IS NOT NULL ORDER BY place, statement`
 
-// printSetup prints the script with which an administrator lets some views be kept, unless nothing is missing. An owner
-// or a superuser gets one for a user of its own, if the database has no job yet.
-func (k *keeper) printSetup(ctx context.Context, out io.Writer, j *job, views []*view, isFirst bool) error {
+// printSetup prints the script with which an administrator lets some views be kept, and the command that follows. An
+// owner or a superuser gets one for a user of its own, if the database has no job yet. Without a script, the command is
+// printed only if the present user and flags would not do.
+func (k *keeper) printSetup(ctx context.Context, j *job, views []*view, isFirst, needsSetup bool) error {
 	d := &k.db
 	var relations, functions, sources []uint32
 	var names []string
@@ -101,7 +104,7 @@ func (k *keeper) printSetup(ctx context.Context, out io.Writer, j *job, views []
 		script, err = d.texts(ctx, listSetup, relations, functions, sources, user, publication)
 		return err
 	})
-	if err != nil || len(script) == 0 {
+	if err != nil || len(script) == 0 && !needsSetup {
 		return err
 	}
 
@@ -115,8 +118,12 @@ func (k *keeper) printSetup(ctx context.Context, out io.Writer, j *job, views []
 	if k.ByteOrder {
 		command += " -byte-order"
 	}
-	_, err = fmt.Fprintf(out, "\n%s, have an administrator run this in the database:\n\n%s\n\n"+
-		"then start it with the URL of user %s:\n\n%s URL %s\n\n", intro, strings.Join(script, "\n"), user, command,
+	before := ""
+	if len(script) > 0 {
+		before = fmt.Sprintf("%s, have an administrator run this in the database:\n\n%s\n\nthen ", intro,
+			strings.Join(script, "\n"))
+	}
+	_, err = fmt.Fprintf(k.host.Stdout(), "\n%sstart it with the URL of user %s:\n\n%s URL %s\n\n", before, user, command,
 		strings.Join(names, " "))
 	return err
 }

@@ -135,4 +135,4 @@ SELECT format('ALTER PUBLICATION %I DROP TABLE ONLY %s', pubname, c.oid::regclas
 FROM pg_publication p JOIN pg_publication_rel ON prpubid = p.oid JOIN pg_class c ON c.oid = prrelid
 WHERE (pubname ~ $2 OR pubname = $3 AND pg_get_userbyid(pubowner) = current_user)
 	AND c.oid IN (SELECT unnest(relations) FROM flyball_keep.views WHERE job = $1 AND is_suspended)
-	AND ` + lacksIdentity
+	AND has_schema_privilege(relnamespace, 'USAGE') AND ` + lacksIdentity

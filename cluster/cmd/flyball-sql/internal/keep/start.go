@@ -84,8 +84,9 @@ func (w *watcher) start(ctx context.Context, names []string) error {
 			return err
 		}
 	} else if w.job != nil && (w.job.ID != j.ID || j.Version < w.job.Version) {
+		ran := w.job
 		if err := w.followCatalog(ctx); err != nil || !w.isSetBack {
-			return cmp.Or(err, errRemoved)
+			return cmp.Or(err, ran.removed())
 		}
 		return w.start(ctx, nil)
 	}
@@ -122,6 +123,9 @@ func (w *watcher) start(ctx context.Context, names []string) error {
 		}
 	}
 	if err := (revision{keeper: w.keeper, jobs: jobs, job: j, isDue: everyView}).run(ctx); err != nil {
+		if errors.As(err, new(accessError)) || errors.As(err, new(setupError)) {
+			err = fmt.Errorf("%w\nwith -check, the same command prints one script for all that is missing", err)
+		}
 		return err
 	}
 	now, err := w.db.locate(ctx, w.history.latest)

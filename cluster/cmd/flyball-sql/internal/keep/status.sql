@@ -2,7 +2,8 @@
 
 -- The position of each table. Only the job's user sees the values of a bad row.
 CREATE VIEW flyball_keep.tables AS
-SELECT v.name, v.target, coalesce(nullif(v.target, 0)::regclass::text, v.name) AS live_table, v.job, d.stamp,
+SELECT v.name, v.target, v.job, d.stamp,
+    CASE WHEN pg_table_is_visible(v.target) IS NULL THEN v.name ELSE v.target::text END AS live_table, -- if it is dropped
     CASE WHEN p.version >= coalesce(d.since, j.version) THEN p.mark ELSE 0 END AS mark,
     CASE WHEN p.version >= coalesce(d.since, j.version) THEN p.as_of END AS as_of,
     d.successor IS NOT NULL AS is_replaced, v.is_suspended, h.began AS held_since, d.doubt_mark, d.doubt_at,

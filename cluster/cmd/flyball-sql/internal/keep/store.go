@@ -101,22 +101,30 @@ func (d *database) find(ctx context.Context, name string) (r relation, err error
 	return r, err
 }
 
+// oidOf returns an expression like to_regclass, for a name with its schema. It needs no privilege on that.
+func oidOf(name string) string {
+	return `(SELECT named.oid FROM parse_ident(` + name + `) p, pg_class named
+		WHERE named.relname = p[2]::name AND named.relnamespace = to_regnamespace(quote_ident(p[1])))`
+}
+
 // listViews has the views of job $1. A migration may drop a view and create it again, or put another one in its place.
 // So of the views with its OID, its latest name and its first name, it takes one that does not read the table and is
 // named like that, or else the one with the latest name.
-const listViews = `
+var listViews = `
 SELECT name,
 	coalesce((` + relationJSON + `
-		WHERE c.oid IN (source, to_regclass(source_name), to_regclass(name)) AND relkind IN ('v', 'm')
+		WHERE c.oid IN (source, latest_named, first_named) AND relkind IN ('v', 'm')
 		ORDER BY EXISTS (SELECT FROM pg_rewrite w JOIN pg_depend ON classid = 'pg_rewrite'::regclass AND objid = w.oid
 				WHERE ev_class = c.oid AND refobjid = target),
 			(SELECT length(c.relname) FROM pg_class WHERE oid = target AND starts_with(relname, c.relname || '_'))
 				DESC NULLS LAST,
-			c.oid = to_regclass(source_name) DESC NULLS LAST, c.oid = source DESC LIMIT 1
+			c.oid = latest_named DESC NULLS LAST, c.oid = source DESC LIMIT 1
 	), json_build_object('SQL', source_name)),
 	coalesce((` + relationJSON + `WHERE c.oid = target), '{}'),
 	query, relations::oid[], functions, problem, is_closed, is_suspended
-FROM flyball_keep.views WHERE job = $1 ORDER BY name COLLATE "C"`
+FROM flyball_keep.views,
+	LATERAL (SELECT ` + oidOf("source_name") + `, ` + oidOf("name") + `) o (latest_named, first_named)
+WHERE job = $1 ORDER BY name COLLATE "C"`
 
 // jobs returns all jobs with their views.
 func (d *database) jobs(ctx context.Context) ([]*job, error) {

@@ -111,8 +111,12 @@ func (o *observation) warningFor(j *job, v *view) string {
 		return fmt.Sprintf("the job commits less often, because view %s changes far more than its input; give that "+
 			"a job of its own", j.views[i].Name)
 	}
+	flags := "-job NAME"
+	if j.Publication != "" {
+		flags += " -publication " + shellWord(j.Publication)
+	}
 	return fmt.Sprintf("view %s changes far more than its input: %v. So that other views stay fresh, give it a job of "+
-		"its own, with -remove and then -job NAME", v.Name, a)
+		"its own, with -remove and then %s", v.Name, a, flags)
 }
 
 // A refusal is the failure of a commit because of one table, such as by a foreign key or a trigger of the user.

@@ -214,8 +214,7 @@ func (k *keeper) beginAtRest(ctx context.Context, v *view) error {
 		switch serverError(err).Code {
 		case queryCanceled, lockTimeout, idleTimeout:
 		case insufficientPrivilege:
-			return fmt.Errorf("the table differs, perhaps by recent writes; to tell, the user needs the privilege "+
-				"MAINTAIN or UPDATE for a brief lock: %w", err)
+			return k.db.lacksLockPrivilege(ctx, tables)
 		default:
 			return err
 		}
@@ -224,6 +223,18 @@ func (k *keeper) beginAtRest(ctx context.Context, v *view) error {
 		}
 	}
 	return errors.New("long transactions, a vacuum or the job's lag have left no moment to compare; try again later")
+}
+
+// lacksLockPrivilege returns the error for a user that may not lock some tables.
+func (d *database) lacksLockPrivilege(ctx context.Context, tables []string) error {
+	const query = `SELECT format('GRANT %s ON %s TO %I', CASE WHEN current_setting('server_version_num')::int >= 170000
+		THEN 'MAINTAIN' ELSE 'UPDATE' END, $1::text, current_user)`
+	var grant string
+	if err := d.QueryRow(ctx, query, strings.Join(tables, ", ")).Scan(&grant); err != nil {
+		return err
+	}
+	return errors.New("the table differs, perhaps by recent writes; to tell, the user needs a brief lock. Have the " +
+		"owner run: " + grant)
 }
 
 // beginLocked is beginCaughtUp while a second session blocks the writers of some tables. The server ends that session
@@ -237,8 +248,11 @@ func (k *keeper) beginLocked(ctx context.Context, v *view, tables string) error 
 	const begin = "BEGIN; SET LOCAL statement_timeout = %d; SET LOCAL idle_in_transaction_session_timeout = %d; " +
 		"LOCK %s IN SHARE MODE"
 	began := time.Now()
-	defer func() { k.host.Say("blocked the writers of %s for %d ms", tables, time.Since(began).Milliseconds()) }()
 	err := locker.exec(ctx, fmt.Sprintf(begin, lockTime.Milliseconds(), lockedTime.Milliseconds(), tables))
+	if serverError(err).Code == insufficientPrivilege {
+		return err
+	}
+	defer func() { k.host.Say("blocked the writers of %s for %d ms", tables, time.Since(began).Milliseconds()) }()
 	if err != nil {
 		return err
 	}
