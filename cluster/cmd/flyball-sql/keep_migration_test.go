@@ -32,6 +32,7 @@ func TestKeepSuspendsOneView(t *testing.T) {
 		},
 		{"table", "DROP TABLE stock CASCADE", "", "does not exist", stockSQL}, // the stamp stays
 		{"all", "DROP TABLE stock, counts_live CASCADE", "", "keep -remove", stockSQL + countSQL},
+		{"child", "CREATE TABLE child () INHERITS (stock)", "", "has children", "DROP TABLE child"},
 		{"key", dropKey, "DELETE FROM stock WHERE id = 1", "REPLICA IDENTITY", addKey},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -153,7 +153,7 @@ func (s *Server) breaksUpdates(p *Publication, t *Table) bool {
 func (p *Publication) Withdraw(keep []*Table) (statements []string) {
 	for oid, m := range p.Members {
 		if !m.IsHidden && !slices.ContainsFunc(keep, func(t *Table) bool { return t.OID == oid }) {
-			statements = append(statements, "ALTER PUBLICATION "+p.sql()+" DROP TABLE "+m.SQL)
+			statements = append(statements, "ALTER PUBLICATION "+p.sql()+" DROP TABLE ONLY "+m.SQL)
 		}
 	}
 	return statements
