@@ -147,9 +147,10 @@ func TestKeepAfterSetUp(t *testing.T) {
 	app.follows("revenue_live", "TABLE revenue")
 
 	root.do("DROP SCHEMA flyball_keep CASCADE")
-	p.awaitText("the job has been removed")
-	root.awaitAnswer(p, "SELECT bool_or(active) FROM pg_replication_slots", "f")
-	root.do(advised(p.said()[strings.Index(p.said(), "the job has been removed"):]))
+	<-p.ended
+	_, advice, _ := strings.Cut(p.said(), "the job has been removed")
+	root.do(`DO $$BEGIN WHILE (SELECT bool_or(active) FROM pg_replication_slots) LOOP PERFORM pg_sleep(0.01); END LOOP;
+		END$$`, advised(advice))
 	root.want("SELECT count(*) FROM pg_replication_slots", "0")
 }
 
