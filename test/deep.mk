@@ -228,7 +228,7 @@ PARTS += keep
 about.keep := Keep views through kills and migrations, and read 10,000 times after flyball_wait
 paths.keep := cluster/cmd/flyball-sql/internal cluster/command/driver.go
 deep/keep:
-	$(WITH_SERVERS) go test $(SLOW) -run TestKeep ./cluster/cmd/flyball-sql -long
+	$(WITH_SERVERS) $(PART) 'go test -C cluster/cmd/flyball-sql $(SLOW) -run TestKeep . -long'
 
 PARTS += long-connectors
 about.long-connectors := Crash a broker, play a month on PostgreSQL, and run each test of objects on both stores

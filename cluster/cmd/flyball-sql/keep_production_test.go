@@ -262,8 +262,7 @@ func TestKeepSuspendsRefusingTable(t *testing.T) {
 	a.do("ALTER TABLE goals DROP CONSTRAINT known")
 	a.follows("cities_live", "TABLE cities")
 
-	t.Run("trigger", func(t *testing.T) {
-		long.Only(t)
+	if long.All() {
 		a.do(`CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN DELETE FROM missing; RETURN NULL; END';
 			CREATE TRIGGER audit AFTER INSERT ON cities_live FOR EACH ROW EXECUTE FUNCTION audit()`,
 			"INSERT INTO orders (city) VALUES ('Bern')", waitFor("revenue_live"))
@@ -272,7 +271,7 @@ func TestKeepSuspendsRefusingTable(t *testing.T) {
 		a.do("CREATE TABLE missing ()")
 		a.live("")
 		a.follows("cities_live", "TABLE cities")
-	})
+	}
 }
 
 // TestKeepGoesOnBesideLoad adds views while a transaction keeps any snapshot from beginning.

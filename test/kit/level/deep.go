@@ -27,6 +27,10 @@ var deepTests = map[string]string{
 	"test/system/e2e.TestWide":                       "long-system",
 	"test/system/kubernetes.TestReplay":              "kubernetes",
 
+	"cluster/cmd/flyball-sql.TestKeepFollowsLateNames": "keep",
+	"cluster/cmd/flyball-sql.TestKeepLosesSchema":      "keep",
+	"cluster/cmd/flyball-sql.TestKeepSuspendsOneView":  "keep",
+
 	"dataflow/postgres/internal/truth.TestLargeResultIsOneTransaction":        "long-connectors",
 	"dataflow/postgres/internal/truth.TestPublishedTablesAreTrueOnThreeNodes": "long-connectors",
 }
