@@ -140,7 +140,8 @@ func TestKeepFollowsLateNames(t *testing.T) {
 		"DROP DOMAIN amount; CREATE DOMAIN amount AS int",
 		"CREATE TABLE first.orders (id int PRIMARY KEY)",
 	} {
-		a.do(callWait, callWait, migration, callWait)
+		// The session's plan of the function would outlive the domain.
+		a.do(callWait, callWait, migration, callWait, "DISCARD PLANS")
 		a.want("SELECT * FROM worths_live ORDER BY id", a.answer("SELECT * FROM worths ORDER BY id"))
 	}
 }
