@@ -10,7 +10,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/feature/rds/auth v1.7.21
 	github.com/aws/aws-sdk-go-v2/service/sts v1.57.3
 	github.com/aws/smithy-go v1.32.0
-	github.com/flyball-stream/flyball v0.0.0-20270105164504-4b1bf8a1cdf6
+	github.com/flyball-stream/flyball v0.0.0-20270106064423-aef18492add2
 )
 
 require (

@@ -5,7 +5,7 @@ go 1.26.0
 require (
 	filippo.io/age v1.4.0
 	github.com/cespare/xxhash/v2 v2.3.0
-	github.com/flyball-stream/flyball v0.0.0-20270105164504-4b1bf8a1cdf6
+	github.com/flyball-stream/flyball v0.0.0-20270106064423-aef18492add2
 	github.com/tinylib/msgp v1.6.5
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.1

@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/nats
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270105164504-4b1bf8a1cdf6
+	github.com/flyball-stream/flyball v0.0.0-20270106064423-aef18492add2
 	github.com/nats-io/nats.go v1.56.0
 	github.com/nats-io/nkeys v0.4.17
 )

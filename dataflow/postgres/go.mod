@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/postgres
 go 1.26.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270105164504-4b1bf8a1cdf6
+	github.com/flyball-stream/flyball v0.0.0-20270106064423-aef18492add2
 	github.com/jackc/pglogrepl v0.0.0-20251213150135-2e8d0df862c1
 	github.com/jackc/pgx/v5 v5.13.0
 )
