@@ -5,10 +5,10 @@ go 1.26.0
 require (
 	github.com/cespare/xxhash/v2 v2.3.0
 	github.com/dustin/go-humanize v1.1.0
-	github.com/flyball-stream/flyball v0.0.0-20270105165723-8e7d665b6e2d
-	github.com/flyball-stream/flyball/dataflow/aws v0.0.0-20270105165723-8e7d665b6e2d
-	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270105165723-8e7d665b6e2d
-	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270105165723-8e7d665b6e2d
+	github.com/flyball-stream/flyball v0.0.0-20270106065427-fb7d7748d647
+	github.com/flyball-stream/flyball/dataflow/aws v0.0.0-20270106065427-fb7d7748d647
+	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270106065427-fb7d7748d647
+	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270106065427-fb7d7748d647
 	github.com/minio/minio-go/v7 v7.4.1
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
