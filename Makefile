@@ -51,7 +51,7 @@ long = $(sort $(foreach field,.TestImports .XTestImports,$(call importers,$(fiel
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ACTIONLINT := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
-BENCHSTAT := golang.org/x/perf/cmd/benchstat@v0.0.0-20260908200009-22c9c6c9d4da
+BENCHSTAT := golang.org/x/perf/cmd/benchstat@v0.0.0-20260929162123-406019bb8b68
 
 # WEB has the sources of the console. Npm writes WEB_TOOLS when it has installed their tools.
 WEB := cluster/console/web
@@ -79,9 +79,6 @@ SERVERS ?= $(HOME)/.cache/flyball/servers
 VERSION :=
 # RECORD is a file to which each level appends its result.
 RECORD :=
-# TOOLCHAIN is the version of Go for tests. Programs that others reach need it (docs/operating/deploying.md), although
-# go.mod asks for less.
-TOOLCHAIN := go1.26.9
 
 # All checks build in one environment, so that daily work and the gate share the build cache.
 #
@@ -96,7 +93,6 @@ CHECK_FLAGS := $(shell go env GOFLAGS) -tags=invariants -trimpath -buildvcs=fals
 	'-toolexec=env GOGC=400' -vet=off -timeout=20m
 CHECKS := env check lint test race system connectors deep stress release
 $(CHECKS) deep/% stress/%: export GOFLAGS := $(CHECK_FLAGS)
-$(CHECKS) deep/% stress/%: export GOTOOLCHAIN := $(TOOLCHAIN)
 $(CHECKS) deep/% stress/%: export CGO_ENABLED := 0
 
 # Programs and measurements check no invariants, even in a shell that has the variables of `make env`.
@@ -117,7 +113,7 @@ build: ## Compile every package, and the commands into bin/
 	go build -C test/measure -o "$(CURDIR)/bin/measure/" ./...
 
 env: ## Print the environment of the checks; after eval "$(make -s env)", go test shares their build cache
-	@for name in GOFLAGS GOTOOLCHAIN CGO_ENABLED; do printf 'export %s=%q\n' $$name "$${!name}"; done
+	@for name in GOFLAGS CGO_ENABLED; do printf 'export %s=%q\n' $$name "$${!name}"; done
 
 check: ## Check one change in a few minutes: format, vet and tests of the packages that differ from BASE, and the house rules
 	@test/kit/check "$(BASE)" "$(SERVERS)"
@@ -163,10 +159,10 @@ vuln: ## Look for known vulnerabilities in the code that users get; asks vuln.go
 	GOBIN="$(CURDIR)/bin/tools" go install $(GOVULNCHECK)
 	for m in $(filter-out ./test/%,$(MODULES)); do bin/tools/govulncheck -C $$m $(FLAGS) ./...; done
 
-generate: $(WEB_TOOLS) ## Regenerate Go from the schemas in proto/; needs Node 20.19
+generate: $(WEB_TOOLS) ## Regenerate Go from the schemas in proto/; needs Node 26
 	$(BUF) generate --template proto/buf.gen.yaml
 
-console: $(WEB_TOOLS) ## Format the sources of the console, and build cluster/console/dist from them; needs Node 20.19
+console: $(WEB_TOOLS) ## Format the sources of the console, and build cluster/console/dist from them; needs Node 26
 	npm --prefix $(WEB) run -s format
 	npm --prefix $(WEB) run -s build
 

@@ -195,7 +195,7 @@ deep/hosts:
 	$(PART) 'go test ./actors -short -run . -hosts 3 -scatter'
 
 PARTS += console
-about.console := Run all tests of the console in a browser; needs Node 20.19 and Chromium
+about.console := Run all tests of the console in a browser; needs Node 26 and Chromium
 paths.console := cluster/console cluster/internal/api cluster/internal/overview test/system/console
 deep/console: $(WEB_TOOLS)
 	$(call all_cases,./test/system/console)

@@ -27,13 +27,13 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - uses: actions/setup-node@v5
         if: matrix.command == 'make lint'
         with:
-          node-version: 22
+          node-version: 26
       - run: ${{ matrix.command }}
 
   # The commands of the README on the other platforms.
@@ -52,7 +52,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache-dependency-path: "**/go.sum"
       - run: go run ./examples/flights run -out out/flights -state out/state

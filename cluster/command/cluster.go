@@ -139,10 +139,11 @@ func isRefusal(err error) bool {
 
 // askError is the error of a request without the codes and URLs of the transport.
 type askError struct {
-	error
-	raw error // with codes, and with the errors of nodes that were asked before
+	plain error
+	raw   error // with codes, and with the errors of nodes that were asked before
 }
 
+func (e *askError) Error() string { return e.plain.Error() }
 func (e *askError) Unwrap() error { return e.raw }
 
 // isRepeatable reports whether a request changes nothing if it has been carried out before. Another node may be asked

@@ -19,11 +19,12 @@ import (
 )
 
 // A usageError reports a wrong command line.
-type usageError struct{ error }
+type usageError struct{ err error }
 
 func usagef(format string, args ...any) error { return &usageError{fmt.Errorf(format, args...)} }
 
-func (e *usageError) Unwrap() error { return e.error }
+func (e *usageError) Error() string { return e.err.Error() }
+func (e *usageError) Unwrap() error { return e.err }
 
 // errAborted reports that the process ends before its work is saved.
 var errAborted = runner.ErrAborted

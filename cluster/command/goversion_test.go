@@ -7,8 +7,8 @@ import (
 
 func TestWarningOfUnsafeGo(t *testing.T) {
 	for built, warns := range map[string]bool{
-		"go1.26.0": true, "go1.26.8": true, "go1.25.12": true,
-		"go1.26.9": false, "go1.27rc1": false, "devel +abc": false,
+		"go1.27rc1": true, "go1.27.0": true, "go1.27.1": true,
+		"go1.27.2": false, "go1.28rc1": false, "devel +abc": false,
 	} {
 		got := goVersionWarning(built)
 		if (got != "") != warns || warns && !strings.Contains(got, built) {

@@ -75,8 +75,8 @@ func logAsJSON() {
 	slog.SetDefault(slog.New(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: level})))
 }
 
-// safeGo is the first version of Go whose HTTP server a client cannot crash with one connection (CVE-2026-97032).
-const safeGo = "go1.26.9"
+// safeGo is the first release of Go 1.27 whose HTTP server a client cannot crash with one connection (CVE-2026-97032).
+const safeGo = "go1.27.2"
 
 // goVersionWarning returns a warning if a program was built with an earlier version of Go, and "" otherwise. The
 // warning is for nodes: their HTTP server accepts connections from all clients, also from those without a

@@ -1,6 +1,6 @@
 module github.com/flyball-stream/flyball/dataflow/objects
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/flyball-stream/flyball v0.0.0-20270106064423-aef18492add2
@@ -22,7 +22,7 @@ require (
 	github.com/gofrs/flock v0.13.2 // indirect
 	github.com/google/flatbuffers v26.12.11+incompatible // indirect
 	github.com/google/uuid v1.6.0 // indirect
-	github.com/klauspost/compress v1.21.0 // indirect
+	github.com/klauspost/compress v1.21.1 // indirect
 	github.com/klauspost/cpuid/v2 v2.4.2 // indirect
 	github.com/klauspost/crc32 v1.3.0 // indirect
 	github.com/lithammer/shortuuid/v4 v4.3.0 // indirect

@@ -1,13 +1,13 @@
 module github.com/flyball-stream/flyball/dataflow/parquet
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0
 	github.com/flyball-stream/flyball v0.0.0-20270106064423-aef18492add2
 	github.com/google/flatbuffers v26.12.11+incompatible
-	github.com/klauspost/compress v1.21.0
-	github.com/parquet-go/parquet-go v0.34.0
+	github.com/klauspost/compress v1.21.1
+	github.com/parquet-go/parquet-go v0.34.2
 )
 
 require (

@@ -1,11 +1,11 @@
 module github.com/flyball-stream/flyball/dataflow/sql
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/cockroachdb/apd/v3 v3.2.3
 	github.com/flyball-stream/flyball v0.0.0-20270106064423-aef18492add2
-	github.com/jackc/pgx/v5 v5.13.0
+	github.com/jackc/pgx/v5 v5.14.1
 	github.com/sqlc-dev/oliphant v0.2.1
 	google.golang.org/protobuf v1.36.12
 )
@@ -27,7 +27,7 @@ require (
 	github.com/google/uuid v1.6.0 // indirect
 	github.com/jackc/pgpassfile v1.0.0 // indirect
 	github.com/jackc/pgservicefile v0.0.0-20240606120523-5a60cdf6a761 // indirect
-	github.com/klauspost/compress v1.21.0 // indirect
+	github.com/klauspost/compress v1.21.1 // indirect
 	github.com/lithammer/shortuuid/v4 v4.3.0 // indirect
 	github.com/lmittmann/tint v1.2.1 // indirect
 	github.com/munnerz/goautoneg v0.0.0-20191010083416-a7dc8b61c822 // indirect

@@ -4,7 +4,7 @@
 #   docker build -t slow .
 #   docker run --rm -v "$PWD/requests:/in:ro" -v slow:/data slow -in '/in/*.csv' -out /data/out/slow -state /data/state
 
-FROM golang:1.26.9 AS build
+FROM golang:1.27.5 AS build
 WORKDIR /src
 COPY . .
 # Nodes of a cluster compare their programs. -trimpath gives the same program in every directory.

@@ -120,7 +120,7 @@ func (v version) command(t *testing.T, dir string, args ...string) program {
 }
 
 // emptyGoMod is the go.mod of a user's module without requirements.
-const emptyGoMod = "module released\n\ngo 1.26.0\n"
+const emptyGoMod = "module released\n\ngo 1.27.0\n"
 
 // copyPrograms replaces dir with a copy of a directory in testdata.
 func copyPrograms(dir, programs string) error {

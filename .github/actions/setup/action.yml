@@ -5,15 +5,15 @@ runs:
   steps:
     - uses: actions/setup-go@v6
       with:
-        go-version: "1.26"
+        go-version: "1.27"
         cache: false # root has its own
     - uses: actions/setup-node@v5
       with:
-        node-version: 22
+        node-version: 26
     - uses: actions/setup-java@v5
       with:
         distribution: temurin
-        java-version: "17"
+        java-version: "25"
     - uses: actions/setup-python@v6
       with:
         python-version: "3.11"

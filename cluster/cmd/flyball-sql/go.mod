@@ -1,6 +1,6 @@
 module github.com/flyball-stream/flyball/cluster/cmd/flyball-sql
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/flyball-stream/flyball v0.0.0-20270106065427-fb7d7748d647
@@ -14,15 +14,15 @@ require (
 	github.com/flyball-stream/flyball/dataflow/registry v0.0.0-20270106065427-fb7d7748d647
 	github.com/flyball-stream/flyball/dataflow/sql v0.0.0-20270106065427-fb7d7748d647
 	github.com/go-sql-driver/mysql v1.11.0
-	github.com/jackc/pgx/v5 v5.13.0
+	github.com/jackc/pgx/v5 v5.14.1
 	github.com/minio/minio-go/v7 v7.4.1
 	github.com/nats-io/nats.go v1.56.0
 	github.com/rabbitmq/amqp091-go v1.17.0
-	github.com/twmb/franz-go v1.22.4
+	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/sr v1.9.0
 	golang.org/x/text v0.45.0
-	modernc.org/sqlite v1.63.0
+	modernc.org/sqlite v1.64.0
 )
 
 require (

@@ -1,6 +1,6 @@
 module github.com/flyball-stream/flyball/cluster/cmd/flyball-transfer
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0
@@ -10,7 +10,7 @@ require (
 	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270106065427-fb7d7748d647
 	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270106065427-fb7d7748d647
 	github.com/minio/minio-go/v7 v7.4.1
-	github.com/twmb/franz-go v1.22.4
+	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 )
 

@@ -1,13 +1,13 @@
 module github.com/flyball-stream/flyball/test/draw/lake
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/flyball-stream/flyball v0.0.0
 	github.com/flyball-stream/flyball/dataflow/objects v0.0.0
 	github.com/flyball-stream/flyball/dataflow/parquet v0.0.0
 	github.com/johannesboyne/gofakes3 v1.4.0
-	github.com/parquet-go/parquet-go v0.34.0
+	github.com/parquet-go/parquet-go v0.34.2
 )
 
 require (
@@ -26,7 +26,7 @@ require (
 	github.com/gofrs/flock v0.13.2 // indirect
 	github.com/google/flatbuffers v26.12.11+incompatible // indirect
 	github.com/google/uuid v1.6.0 // indirect
-	github.com/klauspost/compress v1.21.0 // indirect
+	github.com/klauspost/compress v1.21.1 // indirect
 	github.com/klauspost/cpuid/v2 v2.4.2 // indirect
 	github.com/lithammer/shortuuid/v4 v4.3.0 // indirect
 	github.com/lmittmann/tint v1.2.1 // indirect
