@@ -32,7 +32,7 @@ func GoroutineID() string {
 func ParseStack(text string) (g Goroutine) {
 	lines := strings.Split(text, "\n")
 	id, state, _ := strings.Cut(strings.TrimPrefix(lines[0], "goroutine "), " [")
-	state, _, _ = strings.Cut(state[:max(0, strings.IndexAny(state, ",]"))], " labels:")
+	state = state[:max(0, strings.IndexAny(state, ",]"))]
 	g.ID, g.State = id, strings.TrimSuffix(state, " (durable)")
 	for i := 2; i < len(lines); i++ {
 		line, isLine := strings.CutPrefix(lines[i], "\t")

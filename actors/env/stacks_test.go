@@ -20,7 +20,7 @@ func TestUserLine(t *testing.T) {
 		lock + library + verb + task:        "conn.go:7, in db.(*Conn).Query",
 		lock + inlined + task + user:        "", // that step has only emitted the record
 	} {
-		g := ParseStack("goroutine 7 [sync.Mutex.Lock, 2 minutes]:\n" + frames +
+		g := ParseStack("goroutine 7 [sync.Mutex.Lock, 2 minutes] {job: a}:\n" + frames +
 			"created by main.f in goroutine 1\n\tf.go:1")
 		if got := fmt.Sprint(g.ID, " ", g.Parent, " ", g.State, " ", g.UserLine()); got != "7 1 sync.Mutex.Lock "+want {
 			t.Errorf("got %q, want %q for\n%s", got, want, frames)

@@ -20,9 +20,6 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
-// The stacks of goroutines show their labels, as in the process of a node.
-var _ = os.Setenv("GODEBUG", os.Getenv("GODEBUG")+",tracebacklabels=1")
-
 // A plague has a cluster in which the job "bad" ends the processes that run it. Package crash tests real ones. Here a
 // node closes, and its directory then gets back the record that the process had at its death.
 type plague struct {

@@ -3,7 +3,7 @@ package file
 import (
 	"bytes"
 	"context"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -84,14 +84,14 @@ func (r *elementReader[T]) Read(ctx context.Context, in *operator.Intake[T]) err
 type elementScanner struct {
 	member  string
 	in      jsonText
-	json    *json.Decoder // nil before the first record
-	base    int64         // position in the text of the decoder's offset 0
+	json    *jsontext.Decoder // nil before the first record
+	base    int64             // position in the text of the decoder's offset 0
 	inArray bool
 }
 
 // An element is the text of a record with its place.
 type element struct {
-	text       json.RawMessage
+	text       []byte
 	begin, end text.Mark
 }
 
@@ -110,7 +110,7 @@ func (s *elementScanner) readInto(ctx context.Context, r *reader, in intake, may
 		case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
 			return r.errorHere(errors.New("the JSON is cut off; replace the file by a complete one"))
 		case err != nil:
-			return r.errorHere(err)
+			return r.errorHere(causeOf(err))
 		}
 
 		r.Raw, r.Scanner.Last, r.Scanner.Pos, r.Scanner.Line = e.text, e.begin, e.end.Pos, e.end.Line
@@ -129,28 +129,39 @@ var errNoElement = errors.New("no further element")
 // here returns the position of the decoder.
 func (s *elementScanner) here() text.Mark { return s.in.markAt(s.base + s.json.InputOffset()) }
 
+// newDecoder returns a decoder that leaves names and UTF-8 to the decoder of records, whose errors have a policy.
+func newDecoder(r io.Reader) *jsontext.Decoder {
+	return jsontext.NewDecoder(r, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+}
+
 // begin makes the decoder. A comma or a bracket shows that reading resumes within an array.
 func (s *elementScanner) begin() (err error) {
-	s.json, s.base = json.NewDecoder(&s.in), s.in.start
+	s.json, s.base = newDecoder(&s.in), s.in.start
 	if s.base == 0 {
 		return nil
 	}
-	s.json.More() // it reads up to the next character; the next token reports its error
-	ahead, _ := io.ReadAll(s.json.Buffered())
-	if ahead = bytes.TrimLeft(ahead, " \t\r\n"); len(ahead) == 0 || ahead[0] != ',' && ahead[0] != ']' {
+	s.json.PeekKind() // it reads up to the next character; the next token reports its error
+	ahead := bytes.TrimLeft(s.json.UnreadBuffer(), " \t\r\n")
+	if len(ahead) == 0 || ahead[0] != ',' && ahead[0] != ']' {
 		return nil
 	}
 
 	const opening, tokens = `{"":[{}`, 5
 	s.base = s.in.read - int64(len(ahead)+len(opening))
-	s.json = json.NewDecoder(io.MultiReader(strings.NewReader(opening), bytes.NewReader(ahead), &s.in))
+	s.json = newDecoder(io.MultiReader(strings.NewReader(opening), bytes.NewReader(ahead), &s.in))
 	for i := 0; i < tokens && err == nil; i++ {
-		_, err = s.json.Token()
+		_, err = s.json.ReadToken()
 	}
 	if err != nil {
 		return err
 	}
 	return s.lookAhead()
+}
+
+// more reports whether the array or object goes on. If not, the next token is its end or an error.
+func (s *elementScanner) more() bool {
+	kind := s.json.PeekKind()
+	return kind != jsontext.KindInvalid && kind != jsontext.KindEndArray && kind != jsontext.KindEndObject
 }
 
 // next returns the next record, or errNoElement.
@@ -168,10 +179,11 @@ func (s *elementScanner) next() (e element, err error) {
 }
 
 func (s *elementScanner) nextInArray() (e element, err error) {
-	if err := s.json.Decode(&e.text); err != nil {
+	value, err := s.json.ReadValue()
+	if err != nil {
 		return e, err
 	}
-	e.end = s.here()
+	e.text, e.end = value.Clone(), s.here()
 	e.begin = text.Mark{Pos: e.end.Pos - int64(len(e.text)), Line: e.end.Line - lineEnds(e.text)}
 	// A position directly before the end of a file that is cut off would seem to be outside the array.
 	return e, s.lookAhead()
@@ -179,17 +191,15 @@ func (s *elementScanner) nextInArray() (e element, err error) {
 
 // lookAhead finds out whether the array goes on. If not, it skips the rest of its object.
 func (s *elementScanner) lookAhead() error {
-	if s.inArray = s.json.More(); s.inArray {
+	if s.inArray = s.more(); s.inArray {
 		return nil
 	}
-	_, err := s.json.Token()
-	for err == nil && s.json.More() {
-		if _, err = s.json.Token(); err == nil {
-			err = s.json.Decode(new(json.RawMessage))
-		}
+	_, err := s.json.ReadToken()
+	for err == nil && s.more() {
+		err = s.json.SkipValue() // a name or its value
 	}
 	if err == nil {
-		_, err = s.json.Token()
+		_, err = s.json.ReadToken()
 	}
 	return err
 }
@@ -197,57 +207,62 @@ func (s *elementScanner) lookAhead() error {
 // nextObject returns the next object as a record. If the object has the array, it stops there and
 // returns no text.
 func (s *elementScanner) nextObject() (e element, err error) {
-	switch token, err := s.json.Token(); {
+	switch token, err := s.json.ReadToken(); {
 	case errors.Is(err, io.EOF):
 		return e, errNoElement
 	case err != nil:
 		return e, err
-	case token != json.Delim('{'):
+	case token.Kind() != jsontext.KindBeginObject:
 		return e, operator.Errorf("found %.20q, want a JSON object; convert an array with jq '.[]'",
-			operator.Private(fmt.Sprint(token)))
+			operator.Private(token.String()))
 	}
 
 	e.begin, e.text = s.here(), []byte{'{'}
 	e.begin.Pos--
-	for s.json.More() {
-		name, err := s.json.Token()
+	for s.more() {
+		quoted, err := s.json.ReadValue()
 		if err != nil {
 			return e, err
 		}
-		if name == s.member {
+		if name, _ := jsontext.AppendUnquote(nil, quoted); string(name) == s.member { // it only reports bad UTF-8
 			return element{}, s.enterArray()
 		}
-		if e.text, err = s.appendMember(e.text, name); err != nil {
+		if e.text, err = s.appendMember(e.text, quoted); err != nil {
 			return e, err
 		}
 	}
-	_, err = s.json.Token()
+	_, err = s.json.ReadToken()
 	e.text, e.end = append(e.text, '}'), s.here()
 	return e, err
 }
 
-// appendMember reads the value of a member, and appends both to the text of an object.
-func (s *elementScanner) appendMember(object []byte, name json.Token) ([]byte, error) {
-	var value json.RawMessage
-	if err := s.json.Decode(&value); err != nil {
-		return nil, err
-	}
+// appendMember appends a quoted name, and the value that follows it, to the text of an object.
+func (s *elementScanner) appendMember(object, name []byte) ([]byte, error) {
 	if len(object) > 1 {
 		object = append(object, ',')
 	}
-	quoted, err := json.Marshal(name)
-	return append(append(append(object, quoted...), ':'), value...), err
+	object = append(append(object, name...), ':') // the next read overwrites name
+	value, err := s.json.ReadValue()
+	return append(object, value...), err
 }
 
 func (s *elementScanner) enterArray() error {
-	token, err := s.json.Token()
+	token, err := s.json.ReadToken()
 	switch {
 	case err != nil:
 		return err
-	case token != json.Delim('['):
+	case token.Kind() != jsontext.KindBeginArray:
 		return fmt.Errorf("the member %q is not an array", s.member)
 	}
 	return s.lookAhead()
+}
+
+// causeOf strips an error of a decoder of its offset, which counts from the place where reading has resumed.
+func causeOf(err error) error {
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return syntax.Err
+	}
+	return err
 }
 
 // A jsonText is the input of a JSON decoder. It counts lines and limits the size of records. It

@@ -89,7 +89,7 @@ func TestElementsResume(t *testing.T) {
 func TestElementsOfBrokenFiles(t *testing.T) {
 	const whole = `{"a":1,"all":[{"N":1},{"N":2}],"z":2}`
 	broken := map[string]string{
-		`[{"N":1}]`: "want a JSON object", `{"all":null}`: "not an array", `{"all":[{"N":1} {"N":2}]}`: "comma",
+		`[{"N":1}]`: "want a JSON object", `{"all":null}`: "not an array", `{"all":[{"N":1} {"N":2}]}`: "expecting ','",
 	}
 	for _, end := range []string{`{`, `"a":`, `[`, `{"N":1`, `{"N":1}`, `{"N":1},`, `]`, `"z":2`} {
 		broken[whole[:strings.Index(whole, end)+len(end)]] = "cut off"

@@ -3,7 +3,9 @@ package format
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 	"time"
 )
@@ -13,19 +15,49 @@ import (
 func TestJSONAppendsAsStandard(t *testing.T) {
 	f, r := JSON[trade](), rand.New(rand.NewPCG(4, 4))
 	for range 1000 {
-		v, want := randomTrade(r), bytes.NewBufferString(`before \ufffd`)
+		v, want := randomTrade(r), bytes.NewBufferString("before \ufffd")
 		e := json.NewEncoder(want)
 		e.SetEscapeHTML(false)
 		if err := e.Encode(v); err != nil {
 			t.Fatal(err)
 		}
-		got, err := f.Append(append(make([]byte, 0, 256), `before \ufffd`...), &v)
+		got, err := f.Append(append(make([]byte, 0, 256), "before \ufffd"...), &v)
 		if err != nil || string(got)+"\n" != want.String() {
 			t.Fatalf("got %s, %v, want %s", got, err, want)
 		}
 	}
 	if got, err := f.Append([]byte("before"), &trade{Note: "\xff"}); err == nil || string(got) != "before" {
 		t.Errorf("a string that is not UTF-8: got %q, %v, want the bytes before it and an error", got, err)
+	}
+}
+
+// cents is a number that has only the methods of encoding/json/v2. Its JSON is in whole units.
+type cents int
+
+func (c cents) MarshalJSONTo(e *jsontext.Encoder) error {
+	return e.WriteToken(jsontext.Int(int64(c / 100)))
+}
+
+func (c *cents) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	value, err := d.ReadValue()
+	if err != nil {
+		return err
+	}
+	units, err := strconv.Atoi(string(value))
+	*c = cents(100 * units)
+	return err
+}
+
+func TestJSONCallsMethodsOfV2(t *testing.T) {
+	type record struct{ Price cents }
+	const text = `{"Price":3}`
+	f, want := JSON[record](), record{300}
+	if got, err := f.Append(nil, &want); err != nil || string(got) != text {
+		t.Errorf("encode: got %s, %v, want %s", got, err, text)
+	}
+	var got record
+	if err := f.Decode([]byte(text), &got); err != nil || got != want {
+		t.Errorf("decode: got %v, %v, want %v", got, err, want)
 	}
 }
 

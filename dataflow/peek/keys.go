@@ -1,7 +1,6 @@
 package peek
 
 import (
-	"encoding/json"
 	"fmt"
 	"reflect"
 	"strconv"
@@ -10,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
+	"github.com/flyball-stream/flyball/dataflow/internal/jsontype"
 	"github.com/flyball-stream/flyball/dataflow/internal/keytext"
 	"github.com/flyball-stream/flyball/dataflow/internal/render"
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -120,7 +120,7 @@ func formatKey(t reflect.Type, key unsafe.Pointer) (text string) {
 // exported returns a type with the memory layout of t in which package encoding/json sees all fields. That is t itself
 // if it does so already.
 func exported(t reflect.Type) reflect.Type {
-	if keytext.IsText(t) || reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
+	if keytext.IsText(t) || jsontype.IsUnmarshaler(t) {
 		return t
 	}
 	if t.Kind() == reflect.Array && exported(t.Elem()) != t.Elem() {

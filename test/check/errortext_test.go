@@ -19,7 +19,6 @@ var errorTextReaders = map[string]string{
 	"kafka.isUnsupported":       "franz-go",
 	"kafka.loginRemedy":         "franz-go",
 	"member.joinNode":           "memberlist",
-	"plaintext.explainTime":     "package time",
 	"schemas.serverError":       "encoding/json",
 	"volume.isAny":              "Badger",
 

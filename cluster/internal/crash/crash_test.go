@@ -1,6 +1,7 @@
 package crash
 
 import (
+	"context"
 	"log"
 	"os"
 	"os/exec"
@@ -8,6 +9,7 @@ import (
 	"regexp"
 	"runtime"
 	"runtime/debug"
+	"runtime/pprof"
 	"slices"
 	"strings"
 	"syscall"
@@ -103,6 +105,18 @@ func TestEndsOfProcesses(t *testing.T) {
 			if !regexp.MustCompile(want.reason).MatchString(d.Reason) || !strings.Contains(d.Line, want.function) ||
 				d.Visits[0].Named || d.Visits[1].Named != want.isNamed || d.Visits[2].Named {
 				t.Errorf("death %+v, want %+v; the child said:\n%.2000s", d, want, said)
+			}
+		})
+	}
+}
+
+// TestJobOfStack reads the runtime's own text, which quotes only some labels.
+func TestJobOfStack(t *testing.T) {
+	for _, job := range []string{"plain", "with-dash", "a.b/c_1", badJob, "a, job: b"} {
+		labels := pprof.Labels("flow", "a, job: other", "job", job, "subjob", "other")
+		pprof.Do(t.Context(), labels, func(context.Context) {
+			if stack := string(debug.Stack()); parse(stack).job != job {
+				t.Errorf("got the job %q, want %q, from\n%s", parse(stack).job, job, stack)
 			}
 		})
 	}

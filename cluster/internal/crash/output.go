@@ -88,8 +88,9 @@ const maxReason = 300
 
 var (
 	// culprit matches the first goroutine of a report that is not the scheduler's, with its labels and its stack.
-	culprit  = regexp.MustCompile(`(?m)^goroutine [1-9]\d* [^\[\n]*\[(.*)\]:\n((?:.+\n?)*)`)
-	jobLabel = regexp.MustCompile(`[{ ]"job": ("(?:[^"\\]|\\.)*")`)
+	culprit = regexp.MustCompile(`(?m)^goroutine [1-9]\d* [^\[\n]*\[[^\]\n]*\](.*):\n((?:.+\n?)*)`)
+	// label matches a label of a goroutine. The runtime quotes a key or a value only if it has special characters.
+	label = regexp.MustCompile(`("(?:[^"\\]|\\.)*"|[\w./]+): ("(?:[^"\\]|\\.)*"|[\w./]*)`)
 	// plumbing matches the functions between the code that has crashed and the report.
 	plumbing = regexp.MustCompile(`^(panic$|runtime[./]|internal/|sync\.|log\.|.*\(\*fatalWriter\))`)
 )
@@ -114,9 +115,7 @@ func parse(output string) (r report) {
 		return r // the last one to ask for memory need not be the one that has it
 	}
 
-	if m := jobLabel.FindStringSubmatch(labels); m != nil {
-		r.job, _ = strconv.Unquote(m[1]) // it stays empty after an error
-	}
+	r.job = jobOf(labels)
 	for _, f := range env.ParseStack(output[at[0]:at[1]]).Frames {
 		if !plumbing.MatchString(f.Function) {
 			r.line = fmt.Sprintf("%s, in %s", path.Base(f.Line), path.Base(f.Function))
@@ -124,6 +123,20 @@ func parse(output string) (r report) {
 		}
 	}
 	return r
+}
+
+// jobOf returns the job among the labels of a goroutine, such as {flow: count, job: "a b"}, or "".
+func jobOf(labels string) string {
+	for _, m := range label.FindAllStringSubmatch(labels, -1) {
+		if m[1] != "job" {
+			continue
+		}
+		if job, err := strconv.Unquote(m[2]); err == nil {
+			return job
+		}
+		return m[2]
+	}
+	return ""
 }
 
 // fatalError names a fatal error by its stacks. The runtime prints its message before it begins to copy its output.

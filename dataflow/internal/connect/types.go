@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"reflect"
 	"strings"
+
+	"github.com/flyball-stream/flyball/dataflow/internal/jsontype"
 )
 
 // maxPointers ends the search in a type that points to itself.
@@ -19,9 +21,9 @@ func Indirect(t reflect.Type) reflect.Type {
 	return t
 }
 
-// DecodesItself reports whether t has the method UnmarshalJSON.
+// DecodesItself reports whether t has the method UnmarshalJSON or UnmarshalJSONFrom.
 func DecodesItself(t reflect.Type) bool {
-	return reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]())
+	return jsontype.IsUnmarshaler(t)
 }
 
 func decodesText(t reflect.Type) bool {

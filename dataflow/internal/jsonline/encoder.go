@@ -7,7 +7,6 @@ package jsonline
 
 import (
 	"cmp"
-	"encoding"
 	"encoding/json"
 	"math"
 	"math/bits"
@@ -19,6 +18,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/fields"
+	"github.com/flyball-stream/flyball/dataflow/internal/jsontype"
 )
 
 // An Encoder encodes values of one struct type. Only one goroutine at a time may use it.
@@ -126,10 +126,10 @@ func needsCare(text string) bool {
 
 // For returns an encoder for t, or nil if only encoding/json can encode t.
 func For(t reflect.Type) *Encoder {
-	if t.Kind() != reflect.Struct || hasOwnForm(t) {
+	if t.Kind() != reflect.Struct || jsontype.IsMarshaler(t) {
 		return nil
 	}
-	isWhole := func(f reflect.StructField) bool { return !f.IsExported() || hasOwnForm(f.Type) }
+	isWhole := func(f reflect.StructField) bool { return !f.IsExported() || jsontype.IsMarshaler(f.Type) }
 	var members []field
 	start, names := "{", map[string]bool{}
 	for _, f := range fields.Of(t, "json", isWhole) {
@@ -159,7 +159,7 @@ func appendFuncFor(t reflect.Type) appendFunc {
 	switch {
 	case t == reflect.TypeFor[time.Time]():
 		return new(lastTime).append
-	case hasOwnForm(t) || t == reflect.TypeFor[json.Number]():
+	case jsontype.IsMarshaler(t) || t == reflect.TypeFor[json.Number]():
 		return nil
 	}
 
@@ -181,10 +181,4 @@ func appendFuncFor(t reflect.Type) appendFunc {
 // ofSize returns the function for a type, among those for 1, 2, 4 and 8 bytes.
 func ofSize(t reflect.Type, funcs ...appendFunc) appendFunc {
 	return funcs[bits.TrailingZeros(uint(t.Size()))]
-}
-
-// hasOwnForm reports whether a type encodes itself.
-func hasOwnForm(t reflect.Type) bool {
-	p := reflect.PointerTo(t) // has the methods of t as well
-	return p.Implements(reflect.TypeFor[json.Marshaler]()) || p.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }

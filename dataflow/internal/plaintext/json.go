@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/jsontype"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
@@ -29,7 +30,7 @@ type JSON struct {
 
 // NewJSON returns a decoder for records of type t.
 func NewJSON(t reflect.Type) *JSON {
-	own := reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]())
+	own := jsontype.IsUnmarshaler(t)
 	d := &JSON{record: t, allowsNull: own, allowsArray: own, simple: newObjectDecoder(t)}
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Interface, reflect.Slice:

@@ -33,9 +33,8 @@ func NewJSONEncoder(record reflect.Type) *JSONEncoder {
 	return e
 }
 
-// replacement is the escape that encoding/json writes for a byte that is not UTF-8. If a string has
-// the replacement character itself, encoding/json does not escape it.
-var replacement = []byte(`\ufffd`)
+// replacement is what encoding/json writes for a byte that is not UTF-8. A valid string may have it, too.
+var replacement = []byte("\ufffd")
 
 // Append appends the record that v points to, without a line end. If the record cannot be encoded, it
 // returns dst and an error.

@@ -7,22 +7,24 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 )
 
 // maxSearched limits how deep explainTime looks for a field. Each level decodes the value again.
 const maxSearched = 8
 
-// explainTime adds the field and a remedy to an error of a time, for which encoding/json names no field. It finds the
+// explainTime adds the field and a remedy to an error of a time, for which encoding/json may name none. It finds the
 // field by decoding smaller and smaller parts of the value, as long as they have the same error.
 func (d *JSON) explainTime(text []byte, err error) error {
-	if _, ok := errors.AsType[*time.ParseError](err); !ok && !strings.HasPrefix(err.Error(), "Time.UnmarshalJSON") {
+	_, isOtherText := errors.AsType[*time.ParseError](err)
+	mismatch, isMismatch := errors.AsType[*json.UnmarshalTypeError](err)
+	isOtherKind := isMismatch && mismatch.Type == timeType
+	if !isOtherText && !isOtherKind {
 		return err
 	}
 	failsAlike := func(p jsonPart) bool {
 		got := json.Unmarshal([]byte(p.before+string(p.value)+p.after), reflect.New(d.record).Interface())
-		return got != nil && got.Error() == err.Error()
+		return isAlike(got, err)
 	}
 
 	part := jsonPart{value: text}
@@ -37,6 +39,15 @@ func (d *JSON) explainTime(text []byte, err error) error {
 
 	return fmt.Errorf("%s: %w; a time.Time must be a string in RFC 3339; read other forms into a string, a number or "+
 		"a type with UnmarshalJSON", placeOf(part.path), err)
+}
+
+// isAlike reports whether two errors of decoding differ at most in their place.
+func isAlike(got, want error) bool {
+	if w, ok := errors.AsType[*json.UnmarshalTypeError](want); ok {
+		g, ok := errors.AsType[*json.UnmarshalTypeError](got)
+		return ok && g.Type == w.Type && g.Value == w.Value
+	}
+	return got != nil && got.Error() == want.Error()
 }
 
 // A jsonPart is a part of a JSON value, and the text that makes it a value in which it is the only part.

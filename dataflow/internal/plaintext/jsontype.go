@@ -2,7 +2,6 @@ package plaintext
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -10,9 +9,8 @@ import (
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/fields"
+	"github.com/flyball-stream/flyball/dataflow/internal/jsontype"
 )
-
-var jsonType = reflect.TypeFor[json.Marshaler]()
 
 // CheckJSON returns an error for each part of a type that encoding/json cannot encode, whatever its
 // value is.
@@ -63,7 +61,7 @@ func (w *jsonWalk) refuse(t reflect.Type, path string) {
 }
 
 func (w *jsonWalk) walk(t reflect.Type, path string) {
-	if w.seen[t] || isMarshaler(t) {
+	if w.seen[t] || jsontype.IsMarshaler(t) {
 		return
 	}
 	w.seen[t] = true
@@ -97,13 +95,6 @@ func canBeJSONKey(t reflect.Type) bool {
 	return t.Kind() == reflect.String || isInteger || t.Implements(marshalerType)
 }
 
-// isMarshaler reports whether a type implements json.Marshaler or encoding.TextMarshaler.
-func isMarshaler(t reflect.Type) bool {
-	return slices.ContainsFunc([]reflect.Type{jsonType, marshalerType}, func(own reflect.Type) bool {
-		return t.Implements(own) || reflect.PointerTo(t).Implements(own)
-	})
-}
-
 // MemberNames returns the names in the JSON object of a struct, or nil if only its values show them.
 func MemberNames(t reflect.Type) []string { return memberNames(t, map[reflect.Type]bool{}) }
 
@@ -111,7 +102,7 @@ func memberNames(t reflect.Type, seen map[reflect.Type]bool) (names []string) {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	if t.Kind() != reflect.Struct || isMarshaler(t) || seen[t] {
+	if t.Kind() != reflect.Struct || jsontype.IsMarshaler(t) || seen[t] {
 		return nil
 	}
 	seen[t] = true

@@ -13,6 +13,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/fields"
+	"github.com/flyball-stream/flyball/dataflow/internal/jsontype"
 )
 
 // An objectDecoder decodes JSON objects as encoding/json does, but several times faster. It returns false for values
@@ -50,8 +51,7 @@ func newObjectDecoder(t reflect.Type) (d objectDecoder) {
 
 // hasOwnForm reports whether a type decodes itself.
 func hasOwnForm(t reflect.Type) bool {
-	p := reflect.PointerTo(t)
-	return p.Implements(reflect.TypeFor[json.Unmarshaler]()) || p.Implements(unmarshalerType)
+	return jsontype.IsUnmarshaler(t) || reflect.PointerTo(t).Implements(unmarshalerType)
 }
 
 // find returns the index of the member whose name differs at most in its case, or -1.

@@ -87,7 +87,7 @@ func TestFeatures(t *testing.T) {
 
 	zones, errs := read[zone](t, text)
 	check(t, fmt.Sprint(zones), "[{7  box from {1 2} to {3 4}} {b  no shape} {  box from {1 2} to {3 4}}]", errs,
-		"line 4, .*Point has no area", "line 5, .*properties: .*Name", "line 6, .*no geometry", "line 7, .*no type")
+		"line 4, .*Point has no area", "line 5, .*properties: .*zone.name", "line 6, .*no geometry", "line 7, .*no type")
 	ports, errs := read[port](t, text)
 	check(t, fmt.Sprint(ports), "[{8 {1 2}}]", errs,
 		"is Box, want a Point", "properties", "is Box", "is null, want a Point", "no geometry", "no type")

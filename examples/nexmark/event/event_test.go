@@ -97,7 +97,7 @@ func TestDecodeErrors(t *testing.T) {
 		replace(personLine, `"id":1,`, ""):                    `field "id" is missing`,
 		replace(auctionLine, "expires", "e"):                  `field "expires" is missing`,
 		replace(bidLine, "Apple", "\x01"):                     "invalid character",
-		replace(bidLine, "Apple", `\x`):                       "invalid character",
+		replace(bidLine, "Apple", `\x`):                       "invalid escape",
 	} {
 		var e Event
 		if err := decode([]byte(line), &e); err == nil || !strings.Contains(err.Error(), want) {

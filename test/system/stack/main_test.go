@@ -61,7 +61,7 @@ func playWith(t *testing.T, program string, s story) (v verdict) {
 	player.Args = append(player.Args, draw.CoverFlags()...)
 	player.Stdin = strings.NewReader(s.String())
 	// With one thread, goroutines mostly run in the order in which they become ready.
-	player.Env = append(os.Environ(), "TMPDIR="+dir, "GOMAXPROCS=1", "GOGC=400", "GODEBUG=tracebacklabels=1")
+	player.Env = append(os.Environ(), "TMPDIR="+dir, "GOMAXPROCS=1", "GOGC=400")
 	if s.cluster.has("scale") {
 		player.Env = append(player.Env, "GOGC=100")
 	}
