@@ -113,6 +113,10 @@ func TestCollectAgainstModel(t *testing.T) {
 			for range steps {
 				p.step(t)
 			}
+			// The sizes of volumes vary from run to run, and with them the step of the first move.
+			for i := 0; moved+p.moved == 0 && i < 10*steps; i++ {
+				p.step(t)
+			}
 			p.check(t)
 			moved += p.moved
 			if err := p.store.Close(); err != nil {

@@ -260,10 +260,10 @@ func TestMistakes(t *testing.T) {
 
 func TestCommitCosts(t *testing.T) {
 	for options, want := range map[string]operator.CommitCost{
-		"'print'":                            operator.Cheap,
-		"'discard'":                          operator.Cheap,
-		"'http', url = 'http://localhost/'":  operator.Cheap,
-		"'postgres', url = 'postgres:///db'": operator.Cheap,
+		"'print'":                                       operator.Cheap,
+		"'discard'":                                     operator.Cheap,
+		"'http', url = 'http://localhost/'":             operator.Cheap,
+		"'postgres', url = 'postgres:///db'":            operator.Cheap,
 		"'postgres', url = 'postgres:///db', key = 'n'": operator.Cheap,
 		"'file', path = '$DIR/out.csv'":                 operator.KeptOpen,
 		"'file', path = '$DIR/out.jsonl'":               operator.KeptOpen,
