@@ -3,7 +3,7 @@
 #
 #   confluent.sh DIR   install them in DIR once, and print DIR for $CONFLUENT_PYTHON
 #
-# It needs Python 3.9 or later with the module venv.
+# It needs Python 3.15 with the module venv.
 set -euo pipefail
 version=2.16.2
 dir=${1:?a directory}

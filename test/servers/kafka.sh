@@ -7,7 +7,7 @@
 #   kafka.sh restart DIR            stop them and start them again with their data
 #   kafka.sh libs DIR               install Kafka once, and print the directory of its jars, for $KAFKA_LIBS
 #
-# It needs Java 17 and Maven, which downloads Kafka. The data goes with the next start.
+# It needs Java 25 and Maven, which downloads Kafka. The data goes with the next start.
 #
 # Topics have a replica on each of up to three brokers. Several brokers have the directories DIR/broker1 and so on, which
 # stop and restart also take, and each has the four ports after those of the one before.

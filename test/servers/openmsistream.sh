@@ -3,7 +3,7 @@
 #
 #   openmsistream.sh DIR   install it in DIR once, and print DIR for $OPENMSISTREAM
 #
-# It needs Python 3.9 or later with the module venv. Its license is the GPL: tests run it, and nothing is copied from it.
+# It needs Python 3.15 with the module venv. Its license is the GPL: tests run it, and nothing is copied from it.
 set -euo pipefail
 version=1.8.8
 dir=${1:?a directory}

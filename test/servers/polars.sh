@@ -3,7 +3,7 @@
 #
 #   polars.sh DIR   install them in DIR once, and print DIR
 #
-# It needs Python 3.10 or later with the module venv.
+# It needs Python 3.15 with the module venv.
 set -euo pipefail
 packages=(polars==2.2.0 duckdb==2.0.1)
 dir=${1:?a directory}

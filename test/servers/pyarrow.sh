@@ -3,7 +3,7 @@
 #
 #   pyarrow.sh DIR   install them in DIR once, and print DIR for $PYARROW_PYTHON
 #
-# It needs Python 3.10 or later with the module venv.
+# It needs Python 3.15 with the module venv.
 set -euo pipefail
 packages=(pyarrow==27.0.0 duckdb==2.0.1)
 dir=${1:?a directory}

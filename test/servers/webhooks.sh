@@ -3,9 +3,9 @@
 #
 #   webhooks.sh DIR   install them in DIR once, and print DIR for $WEBHOOKS_PYTHON
 #
-# It needs Python 3.10 or later with the module venv.
+# It needs Python 3.15 with the module venv.
 set -euo pipefail
-packages=(standardwebhooks==1.4.2 requests==2.34.2 stripe==17.2.0 slack_sdk==3.53.0)
+packages=(standardwebhooks==1.4.2 requests==2.34.2 stripe==17.2.0 slack_sdk==3.53.1)
 dir=${1:?a directory}
 
 if [[ $(cat "$dir/version" 2>/dev/null) != "${packages[*]}" ]]; then

@@ -22,8 +22,7 @@ type Project struct {
 func (p *Project) Build(ctx context.Context) error {
 	for _, tool := range []string{"java", "mvn"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			const remedy = "install Java 17 and Maven, such as by apt-get install openjdk-17-jdk-headless maven"
-			return fmt.Errorf("build %s: %w; %s", p.Source, err, remedy)
+			return fmt.Errorf("build %s: %w; install Java 25 and Maven 3.10", p.Source, err)
 		}
 	}
 	dir, err := os.MkdirTemp("", "flyball-jvm-")

@@ -1,5 +1,5 @@
 // Command sql compares the CPU time of Nexmark queries in flyball-sql, as the Go flows of examples/nexmark, and in
-// Flink SQL. Flink needs Java 17 and Maven.
+// Flink SQL. Flink needs Java 25 and Maven.
 //
 //	make measure NAME=sql
 //	make measure NAME=sql FLAGS='-query q4,q19 -format csv -flink=false -keep /tmp/nexmark'
