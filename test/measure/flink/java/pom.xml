@@ -5,7 +5,7 @@
   <artifactId>nexmark</artifactId>
   <version>1</version>
   <properties>
-    <flink>2.4.0</flink>
+    <flink>2.3.0</flink>
     <target>target</target>
     <maven.compiler.release>25</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
