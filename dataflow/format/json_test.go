@@ -31,6 +31,22 @@ func TestJSONAppendsAsStandard(t *testing.T) {
 	}
 }
 
+// An escaped is a string that encodes itself as other JSON libraries do: with an escape for a byte that is not UTF-8.
+type escaped string
+
+func (e escaped) MarshalJSON() ([]byte, error) {
+	return strconv.AppendQuoteToASCII(nil, string([]rune(e))), nil
+}
+
+func TestJSONRefusesEscapedReplacement(t *testing.T) {
+	type record struct{ Name escaped }
+	for name, isValid := range map[escaped]bool{"Z\xfcrich": false, "Z\ufffdrich": true} {
+		if got, err := JSON[record]().Append(nil, &record{name}); (err == nil) != isValid {
+			t.Errorf("%q: got %s, %v", name, got, err)
+		}
+	}
+}
+
 // cents is a number that has only the methods of encoding/json/v2. Its JSON is in whole units.
 type cents int
 

@@ -33,8 +33,11 @@ func NewJSONEncoder(record reflect.Type) *JSONEncoder {
 	return e
 }
 
-// replacement is what encoding/json writes for a byte that is not UTF-8. A valid string may have it, too.
-var replacement = []byte("\ufffd")
+// hasReplacement reports whether JSON has the character U+FFFD, which encoders write for a byte that is not UTF-8.
+// encoding/json writes the character itself, and a MarshalJSON method may escape it.
+func hasReplacement(text []byte) bool {
+	return bytes.Contains(text, []byte("\ufffd")) || bytes.Contains(text, []byte(`\ufffd`))
+}
 
 // Append appends the record that v points to, without a line end. If the record cannot be encoded, it
 // returns dst and an error.
@@ -49,7 +52,7 @@ func (e *JSONEncoder) Append(dst []byte, v any) ([]byte, error) {
 	err := e.full.Encode(v)
 	b := e.out
 	e.out = nil
-	if err == nil && bytes.Contains(b[len(dst):], replacement) {
+	if err == nil && hasReplacement(b[len(dst):]) {
 		err = findInvalid(v)
 	}
 	if err == nil && !isExact(b[len(dst):]) { // encoding/json copies the result of MarshalJSON
