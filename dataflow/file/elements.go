@@ -129,7 +129,8 @@ var errNoElement = errors.New("no further element")
 // here returns the position of the decoder.
 func (s *elementScanner) here() text.Mark { return s.in.markAt(s.base + s.json.InputOffset()) }
 
-// newDecoder returns a decoder that leaves names and UTF-8 to the decoder of records, whose errors have a policy.
+// newDecoder returns a decoder that accepts duplicate names and invalid UTF-8. The decoder of records checks the text
+// later, where [dataflow.OnError] applies.
 func newDecoder(r io.Reader) *jsontext.Decoder {
 	return jsontext.NewDecoder(r, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 }
@@ -224,7 +225,8 @@ func (s *elementScanner) nextObject() (e element, err error) {
 		if err != nil {
 			return e, err
 		}
-		if name, _ := jsontext.AppendUnquote(nil, quoted); string(name) == s.member { // it only reports bad UTF-8
+		name, _ := jsontext.AppendUnquote(nil, quoted) // only invalid UTF-8 can fail, which is checked later
+		if string(name) == s.member {
 			return element{}, s.enterArray()
 		}
 		if e.text, err = s.appendMember(e.text, quoted); err != nil {
@@ -257,13 +259,23 @@ func (s *elementScanner) enterArray() error {
 	return s.lookAhead()
 }
 
-// causeOf strips an error of a decoder of its offset, which counts from the place where reading has resumed.
+// causeOf returns the error of the input or of the syntax that a decoder has wrapped. The decoder's own text has an
+// offset that is wrong after a resume.
 func causeOf(err error) error {
 	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		return syntax.Err
+		err = syntax.Err
+	}
+	if input, ok := errors.AsType[inputError](err); ok {
+		return input.err
 	}
 	return err
 }
+
+// An inputError marks an error of a decoder's input.
+type inputError struct{ err error }
+
+func (e inputError) Error() string { return e.err.Error() }
+func (e inputError) Unwrap() error { return e.err }
 
 // A jsonText is the input of a JSON decoder. It counts lines and limits the size of records. It
 // blanks a byte order mark and the record separators of RFC 7464.
@@ -278,6 +290,14 @@ type jsonText struct {
 }
 
 func (t *jsonText) Read(p []byte) (int, error) {
+	n, err := t.fill(p)
+	if err != nil && err != io.EOF {
+		err = inputError{err}
+	}
+	return n, err
+}
+
+func (t *jsonText) fill(p []byte) (int, error) {
 	room := t.start + t.limit - t.read
 	if room <= 0 {
 		return 0, fmt.Errorf("a record has more than %d bytes; raise the limit with file.MaxLine", t.limit)

@@ -102,7 +102,7 @@ func TestElementsOfBrokenFiles(t *testing.T) {
 	}
 
 	if _, _, err := elementsOf(t, whole, file.MaxLine[numberedElement](10)); err == nil ||
-		!strings.Contains(err.Error(), "file.MaxLine") {
+		!strings.Contains(err.Error(), "file.MaxLine") || strings.Contains(err.Error(), "jsontext") {
 		t.Errorf("got the error %v for a large record", err)
 	}
 	if got, _, err := elementsOf(t, whole, file.MaxLine[numberedElement](25)); err != nil || len(got) != 2 {
