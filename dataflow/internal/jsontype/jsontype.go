@@ -1,4 +1,5 @@
-// Package jsontype tells which types encoding/json leaves to their own methods. It calls those of encoding/json/v2, too.
+// Package jsontype reports whether a type encodes or decodes itself. It knows all methods that encoding/json calls,
+// including MarshalJSONTo and UnmarshalJSONFrom.
 package jsontype
 
 import (
