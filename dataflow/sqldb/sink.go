@@ -98,7 +98,12 @@ func (s *sink) inspect(ctx context.Context, c *conn) (e *encoder, creation strin
 				"set %s, or run: %s", s.target.Database.DSN, s.target.Table, remedy.Say("Target.Create"), creation))
 		}
 	}
-	if e, err = s.match(&server, t); err != nil {
+	e, err = s.match(&server, t)
+	if err == nil && s.replaces() && t.referrer != "" {
+		err = fmt.Errorf("a fill would empty it, but a foreign key of %s refers to it; drop that, or use %s",
+			t.referrer, remedy.Say("sqldb.KeepOthers"))
+	}
+	if err != nil {
 		return nil, "", operator.Permanent(fmt.Errorf("table %s: %w", s.target.Table, err))
 	}
 	return e, creation, nil

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A table is what the catalog says of a target.
@@ -74,10 +72,6 @@ func (s *sink) match(d *server, t table) (*encoder, error) {
 	if s.key != nil && !slices.ContainsFunc(t.unique, isOfKey) {
 		return nil, fmt.Errorf("it has no unique index on the key; run: CREATE UNIQUE INDEX %s ON %s (%s)",
 			d.quote(s.target.Table+"_key"), name, d.list(key))
-	}
-	if s.replaces() && t.referrer != "" {
-		return nil, fmt.Errorf("a fill would empty it, but a foreign key of %s refers to it; drop that, or use %s",
-			t.referrer, remedy.Say("sqldb.KeepOthers"))
 	}
 	return e, nil
 }
