@@ -38,7 +38,7 @@ func Aggregate[K comparable, T, A, R any](
 
 	out := operator.NewPool[Pane[K, R]]()
 	at := g.add(&plan.Step{
-		Name: name, Kind: fmt.Sprintf("%v %s", w.spec, a.Name),
+		Name: name, Verb: plan.Aggregate, Kind: fmt.Sprintf("%v %s", w.spec, a.Name),
 		Outputs: []operator.Shape{out, w.late}, Spare: 1, ByEventTime: w.spec.ByEventTime(), HotKeys: hotKeys,
 		Revises: w.spec.Lateness > 0,
 		New: func() operator.Operator {
@@ -93,7 +93,7 @@ func AggregateEarly[K comparable, T, A, R any](
 	}
 	to := windowsteps.EarlyPools[K, T, R]{Out: operator.NewPool[Revision[K, R]](), Late: w.late}
 	at := g.add(&plan.Step{
-		Name: name, Kind: fmt.Sprintf("%v %s, early %v", w.spec, a.Name, when),
+		Name: name, Verb: plan.AggregateEarly, Kind: fmt.Sprintf("%v %s, early %v", w.spec, a.Name, when),
 		Outputs: []operator.Shape{to.Out, w.late}, Spare: 1, ByEventTime: w.spec.ByEventTime(), Revises: true,
 		New: func() operator.Operator { return windowsteps.NewEarly(w.spec, a, w.keyed.hash, to, delay) },
 	}, []port{w.keyed.port}, opts)

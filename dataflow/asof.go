@@ -59,8 +59,6 @@ func AsOf[K comparable, T, V, U any](
 	return Stream[U]{addProcessor(asOfStep(name, ins[1], (*V)(nil)), pool, new, ins, asOfOptions(ins[1], opts)), pool}
 }
 
-const asOfKind = "as-of join"
-
 // asOfStep returns the step of AsOf, and records the mistakes in its table. Row is a nil pointer to a row.
 //
 //go:noinline
@@ -77,7 +75,7 @@ func asOfStep(name string, table port, row any) *plan.Step {
 		}
 	}
 	return &plan.Step{
-		Name: name, Kind: asOfKind, TakesUntimed: true, WantsRows: true, StreamInputs: 1,
+		Name: name, Verb: plan.AsOf, Kind: "as-of join", TakesUntimed: true, WantsRows: true, StreamInputs: 1,
 		RowStates: []string{"rows", "rows/coming"},
 	}
 }

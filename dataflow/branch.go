@@ -23,7 +23,7 @@ func Branch[T any](s Stream[T], name string, when ...func(T) bool) []Stream[T] {
 	}
 
 	at := s.g.add(&plan.Step{
-		Name: name, Kind: fmt.Sprintf("branch into %d", len(outputs)),
+		Name: name, Verb: plan.Branch, Kind: fmt.Sprintf("branch into %d", len(outputs)),
 		Outputs: outputs, Spare: 1,
 		New: func() operator.Operator { return steps.Branch(pool, when) },
 	}, []port{s.port}, nil)
@@ -43,7 +43,7 @@ func Union[T any](s Stream[T], name string, others ...Stream[T]) Stream[T] {
 		inputs = append(inputs, o.port)
 	}
 	at := s.g.add(&plan.Step{
-		Name: name, Kind: "union", Outputs: []operator.Shape{pool}, New: steps.Union,
+		Name: name, Verb: plan.Union, Kind: "union", Outputs: []operator.Shape{pool}, New: steps.Union,
 	}, inputs, nil)
 	return Stream[T]{port{g: s.g, step: at}, pool}
 }

@@ -31,7 +31,8 @@ func Call[T, U any](
 ) (Stream[U], Stream[Failure[T]]) {
 	s.g.Need(name, "function", f)
 	good, bad := operator.NewPool[U](), operator.NewPool[Failure[T]]()
-	at := addCall(s.port, &plan.Step{Name: name, Kind: "call", Outputs: []operator.Shape{good, bad}}, call.Config{
+	calling := &plan.Step{Name: name, Verb: plan.Call, Kind: "call", Outputs: []operator.Shape{good, bad}}
+	at := addCall(s.port, calling, call.Config{
 		In: operator.ViewOf((*operator.Records[T])(nil)), Size: 1,
 		Do: func(ctx context.Context, records raw.Slice, results *raw.Slice) error {
 			u, err := f(ctx, *(*T)(records.Data))
@@ -53,7 +54,8 @@ func CallBatch[T, U any](
 ) (Stream[U], Stream[Failure[T]]) {
 	s.g.Need(name, "function", f)
 	good, bad := operator.NewPool[U](), operator.NewPool[Failure[T]]()
-	at := addCall(s.port, &plan.Step{Name: name, Kind: "call batch", Outputs: []operator.Shape{good, bad}}, call.Config{
+	calling := &plan.Step{Name: name, Verb: plan.Call, Kind: "call batch", Outputs: []operator.Shape{good, bad}}
+	at := addCall(s.port, calling, call.Config{
 		In: operator.ViewOf((*operator.Records[T])(nil)), Size: size,
 		Do: func(ctx context.Context, records raw.Slice, results *raw.Slice) error {
 			us, err := f(ctx, raw.Typed[T](records))

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/nearmiss"
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
@@ -271,7 +270,7 @@ func (g *Graph) checkEventTimes() {
 // Earlier has the results for the steps before it.
 func (g *Graph) untimedSources(i int, earlier []map[int]bool) map[int]bool {
 	s, sources := g.plan.Steps[i], map[int]bool{}
-	if s.Kind == retimeKind {
+	if s.Verb == plan.Retime {
 		return nil
 	}
 	if s.Source != nil && (!s.Source.EventTime || s.Source.StampedBy != "") {
@@ -291,7 +290,7 @@ func (g *Graph) untimedSources(i int, earlier []map[int]bool) map[int]bool {
 // takesUntimed reports whether a step with several inputs can use one as reference data, whose
 // event times do not matter.
 func takesUntimed(s *plan.Step) bool {
-	return s.TakesUntimed || strings.HasPrefix(s.Kind, "connect") || !s.ByEventTime && s.Kind != "union"
+	return s.TakesUntimed || s.Has(plan.TakesReference) || !s.ByEventTime && s.Has(plan.Joins)
 }
 
 // untimedAt returns the sources from which the records at a port have no event times.

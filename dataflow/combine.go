@@ -33,7 +33,7 @@ func Combine[K comparable, T, A, R any](
 	in.partitioning = plan.Forward
 	pool := operator.NewKeyedPool[K, A]()
 	at := g.add(&plan.Step{
-		Name: name, Kind: fmt.Sprintf("combine %v %s", w.spec, a.Name),
+		Name: name, Verb: plan.Combine, Kind: fmt.Sprintf("combine %v %s", w.spec, a.Name),
 		Outputs: []operator.Shape{pool}, ByEventTime: w.spec.ByEventTime(),
 		New: func() operator.Operator { return windowsteps.NewCombine(w.spec, a, pool) },
 	}, []port{in}, opts)
@@ -109,7 +109,7 @@ func addSplitter[K comparable, T, A, R any](w Windowed[K, T], name string, a agg
 
 	partials := operator.NewKeyedPool[K, window.Partial[T, A]]()
 	at := g.add(&plan.Step{
-		Name: name + "-hot-keys", Kind: "split hot keys", Parallelism: parallelismOf(in),
+		Name: name + "-hot-keys", Verb: plan.Combine, Kind: "split hot keys", Parallelism: parallelismOf(in),
 		Outputs: []operator.Shape{w.keyed.pool, partials},
 		// Only a complete graph shows whether a step reads the late records.
 		New: func() operator.Operator {

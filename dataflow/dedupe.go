@@ -2,6 +2,8 @@ package dataflow
 
 import (
 	"time"
+
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // Dedupe passes the first record of each key, and drops those that follow less than d of
@@ -15,7 +17,8 @@ import (
 // The state is the key of each record that has passed, until the watermark is d past it.
 // If d changes between runs, these keys keep the time that they have.
 func Dedupe[K comparable, T any](k Keyed[K, T], name string, d time.Duration, opts ...Option) Stream[T] {
-	return Process(k, name, func() *deduper[K, T] { return &deduper[K, T]{newSeen(d)} }, ofKind(opts, "dedupe")...)
+	opts = asVerb(opts, plan.Dedupe, "dedupe")
+	return Process(k, name, func() *deduper[K, T] { return &deduper[K, T]{newSeen(d)} }, opts...)
 }
 
 //go:noinline

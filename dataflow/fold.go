@@ -29,7 +29,7 @@ func Rolling[K comparable, T, A, R any](
 		spec := &process.Spec{In: (*operator.Keyed[K, T])(nil), Hash: raw.ByPointer(k.hash), Out: pool}
 		return Stream[Entry[K, R]]{addTimedRolling(k.port, name, spec, eraseAggregate(a), opts), pool}
 	}
-	s := step(k.port, name, "rolling "+a.Name,
+	s := step(k.port, name, plan.Rolling, "rolling "+a.Name,
 		func(out *operator.Pool[Entry[K, R]]) operator.Operator {
 			return steps.Rolling(out, a)
 		}, opts)
@@ -41,7 +41,7 @@ func Rolling[K comparable, T, A, R any](
 //
 //go:noinline
 func addTimedRolling(in port, name string, spec *process.Spec, a *process.Aggregate, opts []Option) port {
-	s := &plan.Step{Name: name, Kind: "rolling " + a.Name}
+	s := &plan.Step{Name: name, Verb: plan.Rolling, Kind: "rolling " + a.Name}
 	return addExpiring(in, s, spec, func() *process.Operator { return process.NewRolling(spec, a) }, opts)
 }
 
@@ -65,7 +65,7 @@ func Fold[K comparable, T, A, R any](
 		at := addTimedFold(k.port, name, spec, eraseAggregate(a), opts)
 		return Table[K, R]{Stream[Update[K, R]]{at, pool}, k.hash}
 	}
-	s := step(k.port, name, "fold "+a.Name,
+	s := step(k.port, name, plan.Fold, "fold "+a.Name,
 		func(out *operator.Pool[Update[K, R]]) operator.Operator {
 			return tablesteps.NewFold[K](out, a)
 		}, opts)
@@ -78,7 +78,7 @@ func Fold[K comparable, T, A, R any](
 //
 //go:noinline
 func addTimedFold(in port, name string, spec *process.Spec, a *process.Aggregate, opts []Option) port {
-	s := &plan.Step{Name: name, Kind: "fold " + a.Name, HasRows: true}
+	s := &plan.Step{Name: name, Verb: plan.Fold, Kind: "fold " + a.Name, HasRows: true}
 	return addExpiring(in, s, spec, func() *process.Operator { return process.NewFold(spec, a) }, opts)
 }
 

@@ -3,7 +3,6 @@ package dataflow
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -44,11 +43,11 @@ func (g *Graph) warnHeldRowsOf(source int) {
 				holders[i] = holders[in.From]
 			}
 		}
-		isProcessor := strings.HasPrefix(s.Kind, "connect") || strings.HasPrefix(s.Kind, "process")
+		mindsOrder := s.Has(plan.TakesReference) || s.NeedsOrder && !s.AnyOrder
 		switch {
 		case holders[i] == nil && g.waitsForWatermark(i):
 			holders[i] = s
-		case holders[i] != nil && from.Source.Preload && isMixed && isProcessor:
+		case holders[i] != nil && from.Source.Preload && isMixed && mindsOrder:
 			g.warnHeld(from, holders[i], s)
 			holders[i] = nil
 		}
@@ -61,7 +60,7 @@ func (g *Graph) waitsForWatermark(step int) bool {
 		return p.Held != nil
 	}
 	s := g.plan.Steps[step]
-	return s.ByEventTime && !strings.Contains(s.Kind, ", early ")
+	return s.ByEventTime && s.Verb != plan.AggregateEarly
 }
 
 func (g *Graph) warnHeld(source, holder, reader *plan.Step) {
@@ -71,6 +70,8 @@ func (g *Graph) warnHeld(source, holder, reader *plan.Step) {
 		when, remedy = "while the source is idle", "give the source dataflow.Advance"
 	case reader.SharesTable:
 		remedy = "join with dataflow.AsOf"
+	case !slices.Contains(reader.Takes, inOrder):
+		remedy = "put dataflow.Sort before this step"
 	}
 	if source.Source.Idle == 0 && source.Source.Advance == nil {
 		remedy += " and read the source with dataflow.Idle"

@@ -53,9 +53,9 @@ func (g *Graph) applyInOrder(s *plan.Step) (held []bool) {
 	if !ok {
 		return nil
 	}
-	s.TakesUntimed = s.TakesUntimed || s.Kind == "connect"
+	s.TakesUntimed = s.TakesUntimed || s.Has(plan.TakesReference)
 	s.Kind += " in order"
-	s.ByEventTime, s.AnyOrder, s.MakesOrder = true, true, true
+	s.IsInOrder, s.ByEventTime, s.AnyOrder, s.MakesOrder = true, true, true, true
 
 	for i, in := range s.Inputs {
 		held = append(held, !slices.Contains(option.value.([]int), i))
@@ -76,7 +76,8 @@ func (g *Graph) applyInOrder(s *plan.Step) (held []bool) {
 // The order holds for the steps that follow as long as the records of a key stay together:
 // in a sink, or behind a [KeyBy] or [KeepKey] of the same key.
 func Sort[K comparable, T any](k Keyed[K, T], name string, opts ...Option) Stream[T] {
-	return Process(k, name, func() passOn[K, T] { return passOn[K, T]{} }, append(ofKind(opts, "sort"), InOrder())...)
+	opts = append(asVerb(opts, plan.Sort, "sort"), InOrder())
+	return Process(k, name, func() passOn[K, T] { return passOn[K, T]{} }, opts...)
 }
 
 type passOn[K comparable, T any] struct{}

@@ -64,7 +64,7 @@ func join[K comparable, L, R, U any](
 		Out: operator.NewPool[U](), Left: left.late, Right: right.late,
 	}
 	at := g.add(&plan.Step{
-		Name: j.name, Kind: fmt.Sprintf("%v %s", left.spec, j.kind),
+		Name: j.name, Verb: plan.Join, Kind: fmt.Sprintf("%v %s", left.spec, j.kind),
 		Outputs: []operator.Shape{pools.Out, left.late, right.late}, Spare: 2,
 		New: func() operator.Operator { return op(pools) }, ByEventTime: left.spec.ByEventTime(),
 	}, []port{left.keyed.port, right.keyed.port}, opts)

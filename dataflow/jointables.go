@@ -31,16 +31,15 @@ func JoinTables[K comparable, A, B, U any](
 	g.Need(name, "function", f)
 	g.failIf(name, checkState[U]("row"))
 	pool := operator.NewPool[Update[K, U]]()
+	opts = readsRows(opts, plan.JoinTables, "join tables")
 	at := g.add(&plan.Step{
 		Name: name, Outputs: []operator.Shape{pool},
 		New: func() operator.Operator { return tablesteps.NewJoin(pool, f) },
-	}, []port{left.byKey(name + "/left"), right.byKey(name + "/right")}, readsRows(opts, joinTablesKind))
+	}, []port{left.byKey(name + "/left"), right.byKey(name + "/right")}, opts)
 	allowInOrder(port{g: g, step: at}, left.rowHash())
 	takesRows(port{g: g, step: at}, process.OneRow, process.OneRow)
 	return Table[K, U]{Stream[Update[K, U]]{port{g: g, step: at}, pool}, left.hash}
 }
-
-const joinTablesKind = "join tables"
 
 // byKey adds a step that gives each update the key of its row.
 func (t Table[K, V]) byKey(name string) port {
@@ -86,7 +85,7 @@ func JoinOn[K, F comparable, A, B, U any](
 	matches := Connect(referring, name+"/match", referred, func() *matchRows[K, F, A, B, U] {
 		group := process.WithGroup("rows")
 		return &matchRows[K, F, A, B, U]{NewMapState[K, A]("left", group), NewValue[B]("right", group), f}
-	}, readsRows(nil, joinByMatchKind)...)
+	}, readsRows(nil, plan.MatchRows, "join by foreign key")...)
 	takesRows(matches.port, left.rowHash(), process.OneRow)
 	g.inner[matches.step] = true
 
@@ -101,16 +100,11 @@ func JoinOn[K, F comparable, A, B, U any](
 			return shown.There
 		}))
 		return m
-	}, readsRows(opts, joinByRowsKind)...)
+	}, readsRows(opts, plan.JoinOn, "rows of join")...)
 	takesRows(s.port, func(m unsafe.Pointer) uint64 { return right.hash((*matched[K, F, U])(m).Result.Foreign) })
 	markJoinBy(matches.port, byKey, s.port)
 	return Table[K, U]{s, left.hash}
 }
-
-const joinByMatchKind = "join by foreign key"
-
-// joinByRowsKind is the kind of the last step of [JoinBy].
-const joinByRowsKind = "rows of join"
 
 // markJoinBy gives the inner steps of JoinBy the options of the last.
 func markJoinBy(match, byKey, last port) {

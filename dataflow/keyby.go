@@ -32,7 +32,7 @@ func KeyBy[K comparable, T any](
 	s.g.failIf(name, about("key", err))
 	pool := operator.NewKeyedPool[K, T]()
 	at := s.g.add(&plan.Step{
-		Name: name, Kind: "key by", Outputs: []operator.Shape{pool},
+		Name: name, Verb: plan.KeyBy, Kind: "key by", Outputs: []operator.Shape{pool},
 		New: func() operator.Operator { return operator.KeyBy(pool, f, hash) },
 	}, []port{s.port}, opts)
 	return Keyed[K, T]{port{g: s.g, step: at, partitioning: plan.Hash}, pool, hash}
@@ -67,8 +67,9 @@ func KeepKey[K comparable, T any](
 
 	pool := operator.NewKeyedPool[K, T]()
 	at := s.g.add(&plan.Step{
-		Name: name, Kind: "keep key", Outputs: []operator.Shape{pool}, Parallelism: parallelismOf(s.port),
-		New: func() operator.Operator { return operator.KeepKey(pool, f, hash) },
+		Name: name, Verb: plan.KeepKey, Kind: "keep key", Outputs: []operator.Shape{pool},
+		Parallelism: parallelismOf(s.port),
+		New:         func() operator.Operator { return operator.KeepKey(pool, f, hash) },
 	}, []port{s.port}, opts)
 	return Keyed[K, T]{port{g: s.g, step: at, partitioning: plan.Kept}, pool, hash}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/steps"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // A Release is the time at which [Latest] emits the records that it holds back, and
@@ -38,6 +39,17 @@ func AtEnd() Release { return Release{atEnd: true} }
 // input. With 0 it releases them after each batch. [AggregateEarly] counts d for each window,
 // and [Latest] for all keys of a subtask together. The output depends on the clock.
 func Every(d time.Duration) Release { return Release{timed: true, delay: d} }
+
+// verb returns the verb of a step of [Latest].
+func (r Release) verb() plan.Verb {
+	switch {
+	case r.timed:
+		return plan.LatestEvery
+	case r.atEnd:
+		return plan.LatestAtEnd
+	}
+	return plan.LatestAtBarrier
+}
 
 func (r Release) check() error {
 	if r.delay < 0 {
@@ -88,7 +100,7 @@ func Latest[K comparable, T any](
 			return operator.KeyBy(pool, key, hash)
 		})
 
-	latest := step(keyed, name, "latest "+when.String(),
+	latest := step(keyed, name, when.verb(), "latest "+when.String(),
 		func(out *operator.Pool[T]) operator.Operator {
 			if when.timed {
 				return steps.ReleaseEvery(steps.Latest(out, hash, true), when.delay)

@@ -71,7 +71,8 @@ func LookupWith[T any, K comparable, V, U any](
 	s.g.failIf(name, err)
 
 	pool := operator.NewPool[U]()
-	at := addLookup(s.port, &plan.Step{Name: name, Kind: "lookup", Outputs: []operator.Shape{pool}}, side,
+	lookup := &plan.Step{Name: name, Verb: plan.Lookup, Kind: "lookup", Outputs: []operator.Shape{pool}}
+	at := addLookup(s.port, lookup, side,
 		func() operator.Operator { return steps.Lookup(pool, side.Load, key, f) }, opts)
 	return Stream[U]{port{g: s.g, step: at}, pool}
 }

@@ -11,7 +11,7 @@ import (
 // Map replaces every record v with f(v).
 func Map[T, U any](s Stream[T], name string, f func(T) U, opts ...Option) Stream[U] {
 	s.g.Need(name, "function", f)
-	return step(s.port, name, "map", func(out *operator.Pool[U]) operator.Operator {
+	return step(s.port, name, plan.Map, "map", func(out *operator.Pool[U]) operator.Operator {
 		return steps.Map(out, f)
 	}, opts)
 }
@@ -19,7 +19,7 @@ func Map[T, U any](s Stream[T], name string, f func(T) U, opts ...Option) Stream
 // Filter keeps the records for which keep returns true.
 func Filter[T any](s Stream[T], name string, keep func(T) bool, opts ...Option) Stream[T] {
 	s.g.Need(name, "function", keep)
-	return step(s.port, name, "filter", func(*operator.Pool[T]) operator.Operator {
+	return step(s.port, name, plan.Filter, "filter", func(*operator.Pool[T]) operator.Operator {
 		return steps.Filter(keep)
 	}, opts)
 }
@@ -27,7 +27,7 @@ func Filter[T any](s Stream[T], name string, keep func(T) bool, opts ...Option) 
 // FlatMap replaces every record with the records that f yields for it.
 func FlatMap[T, U any](s Stream[T], name string, f func(T) iter.Seq[U], opts ...Option) Stream[U] {
 	s.g.Need(name, "function", f)
-	return step(s.port, name, "flat map", func(out *operator.Pool[U]) operator.Operator {
+	return step(s.port, name, plan.FlatMap, "flat map", func(out *operator.Pool[U]) operator.Operator {
 		return steps.FlatMap(out, f)
 	}, opts)
 }
@@ -43,7 +43,7 @@ func FilterMap[T, U any](
 	s Stream[T], name string, f func(T) (U, bool), opts ...Option,
 ) Stream[U] {
 	s.g.Need(name, "function", f)
-	return step(s.port, name, "filter-map", func(out *operator.Pool[U]) operator.Operator {
+	return step(s.port, name, plan.FilterMap, "filter-map", func(out *operator.Pool[U]) operator.Operator {
 		return steps.FilterMap(out, f)
 	}, opts)
 }
@@ -61,7 +61,7 @@ func TryMap[T, U any](
 
 	good, bad := operator.NewPool[U](), operator.NewPool[Failure[T]]()
 	tried := &plan.Step{
-		Name: name, Kind: "try map", Outputs: []operator.Shape{good, bad}, Spare: 1,
+		Name: name, Verb: plan.TryMap, Kind: "try map", Outputs: []operator.Shape{good, bad}, Spare: 1,
 	}
 	at := s.g.add(tried, []port{s.port}, opts)
 

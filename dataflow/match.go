@@ -5,6 +5,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // Match pairs the records of two streams that have the same key, whenever they come. It
@@ -32,7 +33,7 @@ func Match[K comparable, L, R, U any](
 	o.state = append(o.state, process.WithGroup("records"))
 	return Connect(left, name, right, func() *match[K, L, R, U] {
 		return &match[K, L, R, U]{newJoinSide[L]("left", o.state), newJoinSide[R]("right", o.state), f}
-	}, o.step...)
+	}, asVerb(o.step, plan.Match, "connect")...)
 }
 
 type match[K comparable, L, R, U any] struct {
@@ -85,7 +86,7 @@ func Attach[K comparable, A, B, U any](
 		return &attach[K, A, B, U]{
 			NewValue[dated[A]]("one", versioned...), newJoinSide[B]("waiting", o.state), f,
 		}
-	}, o.step...)
+	}, asVerb(o.step, plan.Attach, "connect")...)
 }
 
 type attach[K comparable, A, B, U any] struct {

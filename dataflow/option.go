@@ -105,10 +105,10 @@ func takes(opts []Option, names ...string) []Option {
 	return append(slices.Clip(opts), func(s *plan.Step) { s.Takes = append(s.Takes, names...) })
 }
 
-// ofKind returns opts and an option that sets the kind of the step, which plans show. It is for
-// verbs that are built on another one.
-func ofKind(opts []Option, kind string) []Option {
-	return append(slices.Clip(opts), func(s *plan.Step) { s.Kind = kind })
+// asVerb returns opts and an option that sets the verb of the step, and the kind that plans show. It is for verbs that
+// are built on another one, and must not inherit its properties.
+func asVerb(opts []Option, verb plan.Verb, kind string) []Option {
+	return append(slices.Clip(opts), func(s *plan.Step) { s.Verb, s.Kind = verb, kind })
 }
 
 // checkSettings returns an error if a step has an option that its verb does not take.

@@ -58,7 +58,7 @@ func Over[K comparable, T, A, R, U any](
 			c.Emit(f(*(*T)(v), a.Result(*(*A)(acc))))
 		})
 		return m
-	}, ofKind(opts, spec.Kind())), pool}
+	}, asVerb(opts, plan.Over, spec.Kind())), pool}
 }
 
 //go:noinline

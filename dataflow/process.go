@@ -100,7 +100,7 @@ type ProcessorOpener interface {
 func Process[K comparable, T, U any, P Processor[K, T, U]](
 	k Keyed[K, T], name string, new func() P, opts ...Option,
 ) Stream[U] {
-	s := &plan.Step{Name: name, Kind: "process"}
+	s := &plan.Step{Name: name, Verb: plan.Process, Kind: "process"}
 	if k.g.Need(name, "function", new) {
 		inspect(k.g, s, func() any { return new() }, typesOf[K, U]())
 	}
@@ -121,7 +121,7 @@ func Process[K comparable, T, U any, P Processor[K, T, U]](
 func Connect[K comparable, A, B, U any, P CoProcessor[K, A, B, U]](
 	left Keyed[K, A], name string, right Keyed[K, B], new func() P, opts ...Option,
 ) Stream[U] {
-	s := &plan.Step{Name: name, Kind: "connect"}
+	s := &plan.Step{Name: name, Verb: plan.Connect, Kind: "connect"}
 	if left.g.Need(name, "function", new) {
 		inspect(left.g, s, func() any { return new() }, typesOf[K, U]())
 	}

@@ -44,7 +44,7 @@ func addHeld(keyed port, sink string, out operator.Shape, new func(passes bool) 
 		keyed.partitioning = plan.Kept
 	}
 	s := &plan.Step{
-		Name: sink + heldSuffix, Kind: plan.HoldKind, Outputs: []operator.Shape{out},
+		Name: sink + heldSuffix, Verb: plan.Hold, Kind: "hold", Outputs: []operator.Shape{out},
 		Parallelism: parallelismOf(keyed), Publishes: true, PassesRows: true,
 	}
 	s.New = func() operator.Operator { return new(s.IsEarly || s.IsBehindPublisher || !s.MayBeIncomplete) }
@@ -54,10 +54,10 @@ func addHeld(keyed port, sink string, out operator.Shape, new func(passes bool) 
 // keepsKeys reports whether the updates to which a step gives their keys are known to be in the subtasks of these keys.
 func (g *Graph) keepsKeys(keyBy *plan.Step) bool {
 	s := g.plan.Steps[keyBy.Inputs[0].From]
-	for s.Kind == "map rows" {
+	for s.Verb == plan.MapRows {
 		s = g.plan.Steps[s.Inputs[0].From]
 	}
-	isVerb := s.Upserts || s.NeedsRows || s.Publishes || strings.HasPrefix(s.Kind, "fold ")
+	isVerb := s.Upserts || s.NeedsRows || s.Publishes || s.Verb == plan.Fold
 	if !s.HasRows || !isVerb {
 		return false
 	}
@@ -74,7 +74,7 @@ func keyTypeOf(keyed operator.Shape) reflect.Type {
 // passAliasesToHeld renames the steps of [Publish] together with their sinks.
 func (g *Graph) passAliasesToHeld() {
 	for _, s := range g.plan.Steps {
-		if s.Kind != plan.HoldKind {
+		if s.Verb != plan.Hold {
 			continue
 		}
 		if sink := g.plan.Step(strings.TrimSuffix(s.Name, heldSuffix)); sink != nil {
@@ -95,9 +95,9 @@ func (g *Graph) warnOfRawJoins() {
 			}
 		}
 		switch {
-		case s.Kind == joinTablesKind || s.Kind == joinByRowsKind:
+		case s.Verb == plan.JoinTables || s.Verb == plan.JoinOn:
 			joins[i] = s.Name
-		case s.Publishes || s.Kind == "latest at end":
+		case s.Publishes || s.Verb == plan.LatestAtEnd:
 			joins[i] = ""
 		case s.Sink != nil && joins[i] != "" && !s.NeedsRows && !s.IsEarly:
 			g.warn(s.Name, s.At, "it gets each update of the join \""+joins[i]+"\", also for rows that were never "+

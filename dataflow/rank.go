@@ -49,7 +49,7 @@ func Rank[K, G comparable, V any](
 			n: n, compare: compare, size: NewValue[int]("size", state...),
 			rows: NewMapState[int, Entry[K, V]]("rows", state...), slots: NewMapState[K, int]("slots", state...),
 		}
-	}, append(readsRows(opts, "rank "+strconv.Itoa(n)), fetchingRanks(n))...)
+	}, append(readsRows(opts, plan.Rank, "rank "+strconv.Itoa(n)), fetchingRanks(n))...)
 	takesRows(s.port, t.rowHash())
 	hash, _ := codec.HashFor[Place[G]]() // groupRows has reported the error
 	return Table[Place[G], Entry[K, V]]{s, hash}

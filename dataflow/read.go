@@ -200,7 +200,7 @@ func ReadAlias[T any](old string) ReadOption[T] {
 func Read[T any](g *Graph, name string, src Source[T], opts ...ReadOption[T]) Stream[T] {
 	pool, clock := operator.NewPool[T](), &operator.EventClock[T]{}
 	s := &plan.Step{
-		Name: name, Kind: "source", Outputs: []operator.Shape{pool},
+		Name: name, Verb: plan.Read, Kind: "source", Outputs: []operator.Shape{pool},
 		Source: &plan.SourceSpec{Drift: DefaultDrift},
 	}
 	if g.Need(name, "source", src) {

@@ -43,9 +43,9 @@ func Regroup[K, G comparable, V, A, R any](
 		return Table[G, R]{Stream[Update[G, R]]{at, pool}, keyed.hash}
 	}
 
-	s := step(keyed.port, name, "", func(out *operator.Pool[Update[G, R]]) operator.Operator {
+	s := step(keyed.port, name, plan.Regroup, "", func(out *operator.Pool[Update[G, R]]) operator.Operator {
 		return tablesteps.NewRegroup[K](out, a)
-	}, readsRows(opts, "regroup "+a.Name))
+	}, readsRows(opts, plan.Regroup, "regroup "+a.Name))
 	allowInOrder(s.port, raw.ByPointer(keyed.hash))
 	takesRows(s.port, t.rowHash())
 	return Table[G, R]{s, keyed.hash}
@@ -69,7 +69,7 @@ func eraseMerging[T, A, R any](a agg.Aggregate[T, A, R]) *process.Aggregate {
 //
 //go:noinline
 func addStoredRegroup(in port, name string, spec *process.Spec, a *process.Aggregate, opts []Option) port {
-	opts = readsRows(opts, "regroup "+a.Name+" from stored rows")
+	opts = readsRows(opts, plan.Regroup, "regroup "+a.Name+" from stored rows")
 	new := func() *process.Operator { return process.NewRegroup(spec, a) }
 	return addProcessor(&plan.Step{Name: name}, spec.Out, new, []port{in}, opts)
 }

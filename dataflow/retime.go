@@ -2,8 +2,6 @@ package dataflow
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 	"unsafe"
 
@@ -28,14 +26,12 @@ func Retime[T any](
 	s Stream[T], name string, of func(T) time.Time, disorder time.Duration, opts ...Option,
 ) Stream[T] {
 	s.g.Need(name, "function", of)
-	out := step(s.port, name, retimeKind, func(*operator.Pool[T]) operator.Operator {
+	out := step(s.port, name, plan.Retime, "retime", func(*operator.Pool[T]) operator.Operator {
 		return steps.Retime((*operator.Records[T])(nil), func(v unsafe.Pointer) time.Time { return of(*(*T)(v)) })
 	}, opts)
 	setUpRetime(s.port, out.step, disorder)
 	return out
 }
-
-const retimeKind = "retime"
 
 // setUpRetime makes step i, which reads from a port, delay the watermark or determine that of its source.
 //
@@ -54,15 +50,12 @@ func setUpRetime(in port, i int, disorder time.Duration) {
 	}
 }
 
-// recordwise lists the kinds of steps that pass on all results of a batch before they take the next one.
-var recordwise = []string{"map", "filter", "filter-map", "flat map", "try map", "lookup"}
-
 // stampSource chains a Retime step to its source, which has no event times, and gives that its watermarks.
 func (g *Graph) stampSource(retime *plan.Step, disorder time.Duration) error {
 	var path []*plan.Step
 	s := retime
 	for s.Source == nil {
-		isRecordwise := s == retime || slices.Contains(recordwise, s.Kind) || strings.HasPrefix(s.Kind, "branch ")
+		isRecordwise := s == retime || s.Has(plan.Recordwise)
 		in := s.Inputs[0]
 		if !isRecordwise || len(s.Inputs) > 1 || in.Partitioning != plan.Forward ||
 			in.Port > 0 && g.plan.Steps[in.From].Source != nil {

@@ -42,7 +42,7 @@ func serve(in port, name string, batch operator.Batch, opts []Option) {
 	}
 	in.g.failIf(name, err)
 	in.g.add(&plan.Step{
-		Name: name, Kind: "serve", NeedsRows: true, Publishes: true, Served: text,
+		Name: name, Verb: plan.Serve, Kind: "serve", NeedsRows: true, Publishes: true, Served: text,
 		New: func() operator.Operator { return tablesteps.NewServer(view) },
 	}, []port{in}, opts)
 }

@@ -36,7 +36,7 @@ func Consult[T any, K comparable, V, U any](
 ) Stream[U] {
 	s.g.Need(name, "function", f)
 	pool := operator.NewPool[U]()
-	consult := &plan.Step{Name: name, Kind: "consult", Outputs: []operator.Shape{pool}}
+	consult := &plan.Step{Name: name, Verb: plan.Consult, Kind: "consult", Outputs: []operator.Shape{pool}}
 	at := shareTable(t).addReader(s.port, consult, func(rows *share.Copy) operator.Operator {
 		return steps.FlatMap(pool, func(v T) iter.Seq[U] { return f(v, View[K, V]{rows}) })
 	}, opts)
@@ -98,7 +98,7 @@ func (t *sharedTable) addReader(
 	g := records.g
 	g.failIf(s.Name, t.invalid)
 	store := &plan.Step{
-		Name: s.Name + "/rows", Kind: "share table", MakesOrder: true, NeedsRows: true,
+		Name: s.Name + "/rows", Verb: plan.ShareTable, Kind: "share table", MakesOrder: true, NeedsRows: true,
 		Outputs: []operator.Shape{t.updates},
 		New:     func() operator.Operator { return share.NewStore(t.layout, t.keyed, t.updates) },
 	}

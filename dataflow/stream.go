@@ -42,11 +42,11 @@ func markAggregation(p port, commutative bool) {
 
 // step adds a step with one input and one output of type U, and returns the output.
 func step[U any](
-	in port, name, kind string, op func(*operator.Pool[U]) operator.Operator, opts []Option,
+	in port, name string, verb plan.Verb, kind string, op func(*operator.Pool[U]) operator.Operator, opts []Option,
 ) Stream[U] {
 	pool := operator.NewPool[U]()
 	at := in.g.add(&plan.Step{
-		Name: name, Kind: kind, Outputs: []operator.Shape{pool},
+		Name: name, Verb: verb, Kind: kind, Outputs: []operator.Shape{pool},
 		New: func() operator.Operator { return op(pool) },
 	}, []port{in}, opts)
 	return Stream[U]{port{g: in.g, step: at}, pool}

@@ -80,7 +80,7 @@ func rekey[K comparable, T any](
 ) port {
 	pool := operator.NewKeyedPool[K, T]()
 	at := in.g.add(&plan.Step{
-		Name: name, Kind: "key by", Outputs: []operator.Shape{pool}, Parallelism: parallelismOf(in),
+		Name: name, Verb: plan.KeyBy, Kind: "key by", Outputs: []operator.Shape{pool}, Parallelism: parallelismOf(in),
 		New: func() operator.Operator { return op(pool) },
 	}, []port{in}, nil)
 	in.g.inner[at] = true
@@ -124,9 +124,9 @@ func groupRows[K, G comparable, V any](
 
 // readsRows returns opts and an option that describes a step that makes a table from all
 // rows of others. The verb must call [takesRows] for the step.
-func readsRows(opts []Option, kind string) []Option {
-	return append(opts[:len(opts):len(opts)], func(s *plan.Step) {
-		s.Kind, s.Takes, s.NeedsRows, s.NeedsOrder, s.MakesOrder = kind, []string{inOrder}, true, false, true
+func readsRows(opts []Option, verb plan.Verb, kind string) []Option {
+	return append(asVerb(opts, verb, kind), func(s *plan.Step) {
+		s.Takes, s.NeedsRows, s.NeedsOrder, s.MakesOrder = []string{inOrder}, true, false, true
 		s.TakesUntimed, s.HasRows = true, true
 	})
 }
@@ -150,9 +150,8 @@ func MapRows[K comparable, V, U any](
 	g := t.updates.g
 	g.Need(name, "function", f)
 	g.failIf(name, checkState[U]("row"))
-	s := step(t.updates.port, name, "map rows", func(out *operator.Pool[Update[K, U]]) operator.Operator {
-		return tablesteps.NewMapRows(out, f)
-	}, opts)
+	s := step(t.updates.port, name, plan.MapRows, "map rows",
+		func(out *operator.Pool[Update[K, U]]) operator.Operator { return tablesteps.NewMapRows(out, f) }, opts)
 	keepInTasks(s.port, t.updates.port)
 	return Table[K, U]{s, t.hash}
 }

@@ -3,7 +3,6 @@ package dataflow
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -27,7 +26,7 @@ func (g *Graph) orderTables() {
 	for i, s := range g.plan.Steps {
 		p := g.processors[i]
 		for port, in := range s.Inputs {
-			if isAsOf := strings.HasPrefix(s.Kind, asOfKind) && port == 1; isAsOf || p != nil && p.Holds(port) {
+			if isAsOf := s.Verb == plan.AsOf && port == 1; isAsOf || p != nil && p.Holds(port) {
 				o.need(orderQuestion{in.From, isAsOf}, s)
 			}
 		}
@@ -80,7 +79,7 @@ func (o tableOrders) need(q orderQuestion, by *plan.Step) (result updateOrder) {
 	case !isOfTables || isInOrder || s.AnyOrder:
 	case result == fromInOrder: // the updates wait for a watermark already
 		o.putInOrder(q.step)
-	case s.Kind != joinTablesKind || timed > 1:
+	case s.Verb != plan.JoinTables || timed > 1:
 		o.warnOrder(s, by)
 	}
 	return result
@@ -89,14 +88,12 @@ func (o tableOrders) need(q orderQuestion, by *plan.Step) (result updateOrder) {
 // mayMixTimes reports whether a step without InOrder may make a row of records that are later than the update.
 func (o tableOrders) mayMixTimes(step int) bool {
 	s := o.plan.Steps[step]
-	if strings.HasPrefix(s.Kind, windowTableKind) {
+	switch {
+	case s.Verb == plan.WindowTable:
 		return true
-	}
-	if s.AnyOrder || !slices.Contains(s.Takes, inOrder) && !strings.HasPrefix(s.Kind, "fold ") &&
-		!strings.HasPrefix(s.Kind, "rolling ") && !strings.HasPrefix(s.Kind, "latest ") {
+	case s.AnyOrder || s.Has(plan.KeepsTimes):
 		return false
-	}
-	if s.Kind != "upsert" {
+	case s.Verb != plan.Upsert:
 		return true
 	}
 	// A row of Upsert is of one record. It stays too long if an older record follows, which the flow says may happen.
@@ -104,7 +101,7 @@ func (o tableOrders) mayMixTimes(step int) bool {
 }
 
 func (o tableOrders) warnOrder(s, by *plan.Step) {
-	if s.Kind == joinByMatchKind { // it has the options of the step behind it
+	if s.Verb == plan.MatchRows { // it has the options of the step behind it
 		return
 	}
 	cause, remedy := "takes its input as it arrives", "give it the option dataflow.InOrder, or dataflow.AnyOrder if "+
@@ -112,9 +109,9 @@ func (o tableOrders) warnOrder(s, by *plan.Step) {
 	switch p := o.processors[slices.Index(o.plan.Steps, s)]; {
 	case p != nil && p.RowHashes != nil: // sorted inputs are not in order once they meet
 		remedy = "give the option dataflow.InOrder to it, and to the tables that it is made of"
-	case strings.HasPrefix(s.Kind, "latest "):
+	case s.PassesRows:
 		cause, remedy = "leaves out versions of rows", "use the table before it"
-	case strings.HasPrefix(s.Kind, windowTableKind):
+	case s.Verb == plan.WindowTable:
 		cause, remedy = "gives all revisions of a window one event time", "use Upsert on the results of Aggregate"
 	}
 	w := plan.Warning{Step: by.Name, At: by.At, Text: fmt.Sprintf("it needs a table in the order of event time, but "+

@@ -9,6 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/internal/raw"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // A Ranked is a record with its rank among the records of its key.
@@ -46,7 +47,7 @@ func Top[K comparable, T any](
 		best := NewValue[[]T]("best",
 			process.WithProperty("ranks", strconv.Itoa(n)), process.WithProperty("order", "compare"))
 		return &top[K, T]{best, n, compare, make([][]T, 0, spareLists((*T)(nil)))}
-	}, opts...)
+	}, asVerb(opts, plan.Top, "process")...)
 }
 
 type top[K comparable, T any] struct {
@@ -142,7 +143,7 @@ func Improving[K comparable, T, S any](
 	o.state = append(o.state, process.WithProperty("of", "the best record"), process.WithProperty("order", "compare"))
 	return Process(k, name, func() *improving[K, T, S] {
 		return &improving[K, T, S]{NewValue[S]("best", o.state...), score, compare}
-	}, o.step...)
+	}, asVerb(o.step, plan.Improving, "process")...)
 }
 
 type improving[K comparable, T, S any] struct {

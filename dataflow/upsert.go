@@ -33,7 +33,7 @@ func Upsert[K comparable, T, V any](k Keyed[K, T], name string, f func(T) (V, bo
 
 //go:noinline
 func addUpsert(in port, name string, spec *process.Spec, f func(record, row unsafe.Pointer) bool, opts []Option) port {
-	s, byEventTime := &plan.Step{Name: name, Kind: "upsert", HasRows: true}, usesEventTime(opts)
+	s, byEventTime := &plan.Step{Name: name, Verb: plan.Upsert, Kind: "upsert", HasRows: true}, usesEventTime(opts)
 	s.Upserts = settingOf(opts, expire) == nil // rows that expire are a window on a stream
 	return addExpiring(in, s, spec, func() *process.Operator { return process.NewUpsert(spec, f, byEventTime) }, opts)
 }

@@ -63,7 +63,7 @@ func Late[K comparable, T any](w Windowed[K, T], name string) Stream[T] {
 	}
 
 	at := g.add(&plan.Step{
-		Name: name, Kind: "late records", Outputs: []operator.Shape{w.late}, New: steps.Union,
+		Name: name, Verb: plan.Union, Kind: "late records", Outputs: []operator.Shape{w.late}, New: steps.Union,
 	}, []port{in}, nil)
 	return Stream[T]{port{g: g, step: at}, w.late}
 }

@@ -54,14 +54,11 @@ func checkKeep(keep time.Duration) error {
 	return nil
 }
 
-const windowTableKind = "table of windows"
-
 // windowTableOptions returns opts and an option that describes the step of WindowTable. It does
 // not take InOrder, because early revisions have the event time of their window's end.
 func windowTableOptions(opts []Option, keep time.Duration) []Option {
-	return append(opts[:len(opts):len(opts)], func(s *plan.Step) {
-		s.Kind, s.Takes, s.MakesOrder = fmt.Sprintf("%s, keep %v", windowTableKind, keep), nil, true
-	})
+	opts = asVerb(opts, plan.WindowTable, fmt.Sprintf("table of windows, keep %v", keep))
+	return append(opts, func(s *plan.Step) { s.Takes, s.MakesOrder = nil, true })
 }
 
 // windowRows is the processor of [WindowTable]. Each row that will be deleted has a timer.

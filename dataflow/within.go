@@ -73,7 +73,7 @@ func addWithin(name string, inputs [2]port, spec interval.Spec, opts []Option) i
 		}
 	}
 	return g.add(&plan.Step{
-		Name: name, Kind: fmt.Sprintf("join within %v to %v", spec.From, spec.To), ByEventTime: true,
+		Name: name, Verb: plan.Within, Kind: fmt.Sprintf("join within %v to %v", spec.From, spec.To), ByEventTime: true,
 		Outputs: []operator.Shape{spec.Out}, New: func() operator.Operator { return interval.New(spec) },
 	}, inputs[:], opts)
 }

@@ -30,7 +30,7 @@ type Writer[T any] interface {
 
 // Write adds a sink to the graph. Connectors wrap it in verbs of their own.
 func Write[T any](s Stream[T], name string, sink Sink[T], opts ...Option) {
-	to := &plan.Step{Name: name, Kind: "sink"}
+	to := &plan.Step{Name: name, Verb: plan.Write, Kind: "sink"}
 	if s.g.Need(name, "sink", sink) {
 		to.Sink = eraseSink(sink)
 	}
@@ -53,7 +53,7 @@ type Emitter[T, U any] interface {
 // committed, the following steps have processed all that its writers emitted before.
 func Through[T, U any](s Stream[T], name string, sink Sink[T], opts ...Option) Stream[U] {
 	pool := operator.NewPool[U]()
-	to := &plan.Step{Name: name, Kind: "sink", Outputs: []operator.Shape{pool}, Spare: 1}
+	to := &plan.Step{Name: name, Verb: plan.Write, Kind: "sink", Outputs: []operator.Shape{pool}, Spare: 1}
 	if s.g.Need(name, "sink", sink) {
 		to.Sink = &untypedSink{sink, func(ctx context.Context, p operator.Place) (operator.Writer, error) {
 			return openEmitter(ctx, sink, p, pool)

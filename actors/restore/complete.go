@@ -113,7 +113,7 @@ func (r *Restored) expectLoads(g *plan.Graph, t operator.Trial) {
 func (f *filler) keepHeld() {
 	for i, s := range f.graph.Steps {
 		x := f.courses[i]
-		goesOn := f.resumes && x.passes || s.Kind == plan.HoldKind && !x.passes && !x.breaks
+		goesOn := f.resumes && x.passes || s.Verb == plan.Hold && !x.passes && !x.breaks
 		if !s.PassesRows || !goesOn || f.unfitState(s) != "" {
 			continue
 		}

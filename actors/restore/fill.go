@@ -217,11 +217,11 @@ func (f *filler) courseOfStateful(s *plan.Step, x, in course) course {
 
 // letsRowsPass reports whether a step hands the rows of a fill on without keeping any.
 func (f *filler) letsRowsPass(s *plan.Step) bool {
-	if s.Kind == plan.HoldKind || s.PassesRows && f.manifest.Step(s.Name).Passes {
+	if s.Verb == plan.Hold || s.PassesRows && f.manifest.Step(s.Name).Passes {
 		return true
 	}
 	if s.PassesRows { // updates that it holds are older than the rows
-		return s.Kind != "latest at end" && !mayHaveEntries(f.manifest, s.Name)
+		return s.Has(plan.Flushes) && !mayHaveEntries(f.manifest, s.Name)
 	}
 	return s.New != nil && len(f.declared[s.Name]) == 0
 }

@@ -16,8 +16,8 @@ func recordsOf(g *plan.Graph) (all []snapshot.StepRecord) {
 	}
 	for _, s := range g.Steps {
 		all = append(all, snapshot.StepRecord{
-			Name: s.Name, Version: s.Version, Inputs: inputsOf(g, s), IsDerived: s.NeedsRows || s.Kind == plan.HoldKind,
-			IsTable: s.NeedsRows || s.HasRows || s.Kind == "map rows",
+			Name: s.Name, Version: s.Version, Inputs: inputsOf(g, s), IsDerived: s.NeedsRows || s.Verb == plan.Hold,
+			IsTable: s.NeedsRows || s.HasRows || s.Verb == plan.MapRows,
 		})
 	}
 	return all
@@ -36,7 +36,7 @@ func inputsOf(g *plan.Graph, s *plan.Step) (all []snapshot.StepInput) {
 
 // isAuxiliary reports whether a step only gives records their keys, or holds them for a sink. Verbs add such steps, and
 // they make no other table.
-func isAuxiliary(s *plan.Step) bool { return s.Kind == "key by" || s.Kind == plan.HoldKind }
+func isAuxiliary(s *plan.Step) bool { return s.Verb == plan.KeyBy || s.Verb == plan.Hold }
 
 // An Outcome sums up the tasks' reports of fills and loads at a checkpoint.
 type Outcome struct {

@@ -2,7 +2,6 @@ package dataflowtest
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -78,7 +77,5 @@ func hasLate(events []event) bool {
 // A union counts as one, because the steps behind it take its order for that of one input.
 func dependsOnOrder(n *node) bool {
 	s := n.step
-	return s.NeedsOrder && !s.AnyOrder || s.MakesOrder || isKind(s, "union") || isKind(s, "latest")
+	return s.NeedsOrder && !s.AnyOrder || s.MakesOrder || s.Verb == plan.Union
 }
-
-func isKind(s *plan.Step, kind string) bool { return strings.HasPrefix(s.Kind, kind) }

@@ -55,7 +55,9 @@ func (p spec) stateOptions(due process.DueOf) []dataflow.StateOption {
 
 //go:noinline
 func stepOptions(opts []dataflow.Option) []dataflow.Option {
-	return append(slices.Clip(opts), dataflow.InOrder(), func(s *plan.Step) { s.Kind, s.Spare = "pattern", 1 })
+	return append(slices.Clip(opts), dataflow.InOrder(), func(s *plan.Step) {
+		s.Verb, s.Kind, s.Spare = plan.Pattern, "pattern", 1
+	})
 }
 
 // report records the mistakes in the arguments of Find.

@@ -6,9 +6,6 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// HoldKind is the kind of the step that holds the updates of a table back for a sink.
-const HoldKind = "hold"
-
 // DependentInputs returns the inputs that must be complete for the output of the step to be. A table in which a stream
 // looks up rows is not among them: no later row corrects the result.
 func (s *Step) DependentInputs() []Input {
@@ -31,7 +28,7 @@ func (g *Graph) MarkCompleteness() {
 			depends[i], ofTable[i] = depends[i] || depends[in.From], ofTable[i] || ofTable[in.From]
 		}
 		s.MayBeIncomplete = depends[i]
-		s.Publishes = s.Publishes || s.Kind == "latest at barrier" && ofTable[i]
+		s.Publishes = s.Publishes || s.Verb == LatestAtBarrier && ofTable[i]
 		if len(s.Inputs) == 1 && !s.ByEventTime {
 			from := g.Steps[s.Inputs[0].From]
 			s.IsBehindPublisher = from.Publishes && !from.IsEarly || from.IsBehindPublisher

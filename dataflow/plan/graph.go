@@ -126,7 +126,10 @@ func (w Warning) String() string {
 // A Step is one named line of a flow.
 type Step struct {
 	Name string // identity of the step in checkpoints, metrics and errors
-	Kind string // such as "map" or "tumbling window 1h"
+	Verb Verb
+	// Kind describes the step to people, as in "map" or "tumbling window 1h", and options add to it. It is part of the
+	// fingerprint. Decide by Verb and [Step.Has] instead.
+	Kind string
 	At   Position
 	// Aliases are names that the step had in earlier versions of the flow. State that a checkpoint has under one of
 	// them belongs to the step.
@@ -144,6 +147,9 @@ type Step struct {
 	// is lost, unless AnyOrder says that the author of the flow accepts that. MakesOrder says that the output has an
 	// order whatever the order of the input, such as the updates of a key's row.
 	NeedsOrder, AnyOrder, MakesOrder bool
+	// IsInOrder says that the step has the option dataflow.InOrder, so records of several keys leave it in another order
+	// than they came.
+	IsInOrder bool
 	// Revises says that records of the first output may replace earlier ones, as the late results of windows do.
 	Revises bool
 	// Spare is the number of outputs, from the last, that need no consumer, such as late records. The plan has a

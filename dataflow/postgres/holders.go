@@ -53,12 +53,12 @@ func (t *followed) findHolders(steps []*plan.Step) (all []holder) {
 			continue
 		}
 		way, record := arrive(steps, s, trails)
-		if record == nil || isChanges && s.Kind == "upsert" { // a row replaces itself there
+		if record == nil || isChanges && s.Verb == plan.Upsert && !s.IsInOrder { // a row replaces itself there
 			continue
 		}
 		if holds(s) {
 			h := holder{Step: s, seesGap: isChanges && t.seesGap(s, way, record)}
-			h.isTotal = s.Sink == nil && !way.isTable && s.Kind != "dedupe" && (s.HasRows || !s.ByEventTime)
+			h.isTotal = s.Sink == nil && !way.isTable && s.Verb != plan.Dedupe && (s.HasRows || !s.ByEventTime)
 			all = append(all, h)
 			if h.seesGap {
 				continue
@@ -66,8 +66,8 @@ func (t *followed) findHolders(steps []*plan.Step) (all []holder) {
 			way.isHeld = true
 		}
 		way.isTable = way.isTable || s.HasRows
-		way.isFanned = way.isFanned || s.Kind == "flat map"
-		way.isFiltered = way.isFiltered || s.Kind == "filter" || s.Kind == "filter-map"
+		way.isFanned = way.isFanned || s.Has(plan.Fans)
+		way.isFiltered = way.isFiltered || !s.Has(plan.Fans) && !passesAll(steps, i)
 		trails[i] = way
 	}
 	return all
@@ -91,9 +91,16 @@ func arrive(steps []*plan.Step, s *plan.Step, trails map[int]trail) (sum trail, 
 	return sum, record
 }
 
+// passesAll reports whether each record that a step gets leaves it on its first output.
+func passesAll(steps []*plan.Step, step int) bool {
+	isFailures := func(in plan.Input) bool { return in.From == step && in.Port > 0 }
+	readsFailures := func(s *plan.Step) bool { return slices.ContainsFunc(s.Inputs, isFailures) }
+	return steps[step].Has(plan.PassesAll) && !slices.ContainsFunc(steps, readsFailures)
+}
+
 // holds reports whether a step is a holder. Steps that only delay records are none.
 func holds(s *plan.Step) bool {
-	if s.NeedsRows || s.PassesRows || s.StreamInputs > 0 || s.Kind == "sort" {
+	if s.NeedsRows || s.PassesRows || s.StreamInputs > 0 || s.Has(plan.OnlyDelays) {
 		return false
 	}
 	if s.Sink != nil {
@@ -108,9 +115,9 @@ func holds(s *plan.Step) bool {
 }
 
 // seesGap reports whether a holder can act on a Gap. Aggregates cannot. Functions are opaque, so for processors and
-// sinks it goes by the kinds of the steps before them and by the type of their records.
+// sinks it goes by the properties of the steps before them and by the type of their records.
 func (t *followed) seesGap(s *plan.Step, way trail, record reflect.Type) bool {
-	isProcessor := s.Kind == "process" || s.Kind == "connect"
+	isProcessor := s.Has(plan.RunsProcessor) && !s.IsInOrder // otherwise rows may overtake the Gap
 	isOp := func(t reflect.Type) bool { return t == reflect.TypeFor[Op]() }
 	isFlag := func(t reflect.Type) bool { return t.Kind() == reflect.Bool }
 	isText := func(t reflect.Type) bool { return t.Kind() == reflect.String || t == reflect.TypeFor[[]byte]() }

@@ -36,7 +36,7 @@ func Crossings[O, K ID, T, Q any](
 	g := objects.grid
 	var inTiles, onShelves dataflow.Keyed[O, presence[O, K, T, Q]]
 	var referred dataflow.Stream[version[O, T]]
-	tiles := &plan.Step{Kind: "crossings in tiles", ByEventTime: true, Grid: g.describe()}
+	tiles := &plan.Step{Verb: plan.Spatial, Kind: "crossings in tiles", ByEventTime: true, Grid: g.describe()}
 	tiles.New = func() operator.Operator { return newBorders(g, crossingPorts(tiles, g, objects, areas)) }
 	v.add("/tiles", process.Step{
 		Step: tiles, From: []any{objects.versions, areas.versions}, To: []any{&inTiles, &referred}, Hash: objects.hash,
@@ -44,14 +44,14 @@ func Crossings[O, K ID, T, Q any](
 
 	// An object always has the same shelf, so that the end and the beginning of its versions cancel each other there.
 	var byShelf dataflow.Keyed[int32, version[O, T]]
-	keyer := &plan.Step{Kind: "key by shelf"}
+	keyer := &plan.Step{Verb: plan.Spatial, Kind: "key by shelf"}
 	keyer.New = func() operator.Operator {
 		shelf := func(v version[O, T]) int32 { return g.shelf(objects.hash(v.Change.ID)) }
 		return operator.KeyBy(keyer.Outputs[0].(*operator.KeyedPool[int32, version[O, T]]), shelf, g.hash)
 	}
 	v.add("/referrals", process.Step{Step: keyer, From: []any{referred}, To: []any{&byShelf}, Hash: g.hash})
 
-	large := &plan.Step{Kind: "crossings of large areas", ByEventTime: true}
+	large := &plan.Step{Verb: plan.Spatial, Kind: "crossings of large areas", ByEventTime: true}
 	large.New = func() operator.Operator {
 		g := g.ofShelves()
 		return newBorders(g, crossingPorts(large, g, objects, areas))
@@ -60,7 +60,7 @@ func Crossings[O, K ID, T, Q any](
 		Step: large, From: []any{byShelf, areas.large}, To: []any{&onShelves}, Hash: objects.hash,
 	})
 
-	step := &plan.Step{Kind: "crossings", ByEventTime: true, MakesOrder: true}
+	step := &plan.Step{Verb: plan.Spatial, Kind: "crossings", ByEventTime: true, MakesOrder: true}
 	step.New = func() operator.Operator {
 		s := &visits[O, K, T, Q]{
 			grid: objects.grid, hashObject: objects.hash, hashArea: areas.hash, out: outlet[Crossing[T, Q]](step, 0),

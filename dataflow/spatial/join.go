@@ -77,11 +77,11 @@ func Join[T, A any](
 
 	var inTiles, onShelves dataflow.Stream[Pair[T, A]]
 	var referred dataflow.Keyed[int32, finding[T, A]]
-	split := &plan.Step{Kind: "key by shelf"}
+	split := &plan.Step{Verb: plan.Spatial, Kind: "key by shelf"}
 	split.New = func() operator.Operator { return splitFindings[T, A](split, g) }
 	v.add("/referrals", process.Step{Step: split, From: []any{found}, To: []any{&referred, &inTiles}, Hash: g.hash})
 
-	large := &plan.Step{Kind: "join large shapes", ByEventTime: spec.ByEventTime()}
+	large := &plan.Step{Verb: plan.Spatial, Kind: "join large shapes", ByEventTime: spec.ByEventTime()}
 	large.New = func() operator.Operator {
 		s := &shelfJoin[T, A]{grid: g.ofShelves(), fields: fields, out: outlet[Pair[T, A]](large, 0)}
 		return newMerger(g, s, &s.parts)
@@ -106,7 +106,7 @@ func Join[T, A any](
 // toTiles adds the step that copies each shape to its tiles. Those of a large shape get stubs, and the first of them
 // also gets the shape.
 func toTiles[A any](v verb, g *grid, shapes Shapes[A], fields shapeFields) (keyed dataflow.Keyed[int32, outlined[A]]) {
-	step := &plan.Step{Name: v.name + "/shapes", Kind: "copy to tiles"}
+	step := &plan.Step{Name: v.name + "/shapes", Verb: plan.Spatial, Kind: "copy to tiles"}
 	step.New = spreader(step, g.hash, func(s *outlined[A], put func(int32, outlined[A])) {
 		tiles := g.cover(nil, &s.Shape)
 		if !isLarge(&s.Shape, tiles) {

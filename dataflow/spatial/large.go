@@ -63,7 +63,7 @@ func (g *grid) stub(tile int32, shape *Shape) Shape {
 
 // addResults adds the step that unites the results of tiles and shelves. To points to its stream.
 func (v verb) addResults(tiles, shelves, to any) {
-	step := &plan.Step{Kind: "union", New: steps.Union}
+	step := &plan.Step{Verb: plan.Union, Kind: "union", New: steps.Union}
 	v.add("/results", process.Step{Step: step, From: []any{tiles, shelves}, To: []any{to}})
 }
 

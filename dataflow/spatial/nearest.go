@@ -36,7 +36,7 @@ func Nearest[O, K ID, T, Q any](
 	v.checkGrids(objects.grid, searches.grid)
 
 	var parts dataflow.Keyed[K, nomination[O, K, T, Q]]
-	tiles := &plan.Step{Kind: "nearest in tiles", ByEventTime: true, Grid: objects.grid.describe()}
+	tiles := &plan.Step{Verb: plan.Spatial, Kind: "nearest in tiles", ByEventTime: true, Grid: objects.grid.describe()}
 	tiles.New = func() operator.Operator {
 		g := objects.grid
 		to := newKeyedOutlet[K, nomination[O, K, T, Q]](tiles, 0, searches.hash)
@@ -54,7 +54,7 @@ func Nearest[O, K ID, T, Q any](
 		Step: tiles, From: []any{objects.versions, searches.versions}, To: []any{&parts}, Hash: searches.hash,
 	})
 
-	step := &plan.Step{Kind: "nearest", ByEventTime: true, MakesOrder: true}
+	step := &plan.Step{Verb: plan.Spatial, Kind: "nearest", ByEventTime: true, MakesOrder: true}
 	step.New = func() operator.Operator {
 		r := &rankings[O, K, T, Q]{
 			grid: objects.grid, hashObject: objects.hash, hashSearch: searches.hash,

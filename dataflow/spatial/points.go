@@ -38,7 +38,7 @@ func Locate[T any](s dataflow.Stream[T], name string, space Space, f func(T) Poi
 // byTile adds the step that sends each point to the subtask that owns its tile. The step has no state and takes none of
 // the verb's options, so that it runs in the task of the step before it.
 func byTile[T any](v verb, p Points[T]) (keyed dataflow.Keyed[int32, located[T]]) {
-	step := &plan.Step{Name: v.name + "/points", Kind: "key by tile"}
+	step := &plan.Step{Name: v.name + "/points", Verb: plan.Spatial, Kind: "key by tile"}
 	step.New = func() operator.Operator {
 		out := step.Outputs[0].(*operator.KeyedPool[int32, located[T]])
 		return operator.KeyBy(out, func(l located[T]) int32 { return p.grid.tile(l.Point) }, p.grid.hash)

@@ -47,7 +47,7 @@ func addReader[T, U any](
 
 // addReader is the part of the function addReader that does not depend on types.
 func (v verb) addReader(kind string, from any, to []any, newPorts func(*plan.Step) readerPorts) {
-	step := &plan.Step{Kind: kind, Spare: 1}
+	step := &plan.Step{Verb: plan.Spatial, Kind: kind, Spare: 1}
 	consumed := v.add("", process.Step{Step: step, From: []any{from}, To: to})
 	step.New = func() operator.Operator { return &reader{ports: newPorts(step), keepsInvalid: consumed(1)} }
 }

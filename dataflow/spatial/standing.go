@@ -149,7 +149,7 @@ func newStanding[K ID, V any](
 	s := standing[K, V]{input: in, hash: hashFor[K](v)}
 
 	var byID dataflow.Keyed[K, change[K, V]]
-	keyer := &plan.Step{Kind: "key by"}
+	keyer := &plan.Step{Verb: plan.KeyBy, Kind: "key by"}
 	keyer.New = func() operator.Operator {
 		out := keyer.Outputs[0].(*operator.KeyedPool[K, change[K, V]])
 		return operator.KeyBy(out, func(c change[K, V]) K { return c.ID }, s.hash)
@@ -157,7 +157,7 @@ func newStanding[K ID, V any](
 	v.add("/id", process.Step{Step: keyer, From: []any{changes}, To: []any{&byID}, Hash: s.hash})
 
 	var late dataflow.Stream[V]
-	step := &plan.Step{Kind: "versions", ByEventTime: true, Spare: 2}
+	step := &plan.Step{Verb: plan.Spatial, Kind: "versions", ByEventTime: true, Spare: 2}
 	step.New = func() operator.Operator { return newHistorian[K, V](step, in.grid, s.hash) }
 	v.add("/versions", process.Step{
 		Step: step, From: []any{byID}, To: []any{&s.versions, &late, &s.large}, Hash: in.grid.hash,

@@ -44,7 +44,7 @@ func Aggregate[T, A, R any](
 
 	var keyed dataflow.Keyed[Tile, T]
 	hash := func(t Tile) uint64 { return g.hash(int32(t.Row*g.columns + t.Column)) }
-	step := &plan.Step{Name: name + "/points", Kind: "key by tile"}
+	step := &plan.Step{Name: name + "/points", Verb: plan.Spatial, Kind: "key by tile"}
 	step.New = spreader(step, hash, func(p *located[T], put func(Tile, T)) { put(g.tileAt(p.Point), p.Record) })
 	v.builder().Add(process.Step{Step: step, From: []any{points.stream}, To: []any{&keyed}, Hash: hash})
 

@@ -66,7 +66,7 @@ func match[K ID, T, Q, U any](
 	var referred dataflow.Keyed[int32, located[referral[K, T, Q]]]
 	var late dataflow.Stream[T]
 
-	tiles := &plan.Step{Kind: kind, ByEventTime: true, Spare: 1, Grid: points.grid.describe()}
+	tiles := &plan.Step{Verb: plan.Spatial, Kind: kind, ByEventTime: true, Spare: 1, Grid: points.grid.describe()}
 	tiles.New = func() operator.Operator { return matchInTiles(tiles, areas, emit) }
 	v.add("", process.Step{
 		Step: tiles, From: []any{byTile(v, points), areas.versions}, To: []any{&inTiles, &referred, &late},
@@ -74,7 +74,7 @@ func match[K ID, T, Q, U any](
 	})
 	setLateStream(points.rest(), late)
 
-	large := &plan.Step{Kind: kind + " large areas", ByEventTime: true}
+	large := &plan.Step{Verb: plan.Spatial, Kind: kind + " large areas", ByEventTime: true}
 	large.New = func() operator.Operator { return matchOnShelves(large, areas, emit) }
 	v.add("/large", process.Step{Step: large, From: []any{referred, areas.large}, To: []any{&onShelves}})
 	v.addResults(inTiles, onShelves, &results)

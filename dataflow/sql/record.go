@@ -80,7 +80,7 @@ func convert[T, U any](
 	in dataflow.Stream[T], name string, f func(from *T, to *U, at operator.Timestamp),
 ) (out dataflow.Stream[U]) {
 	b := process.BuilderOf(in.Graph())
-	s := &plan.Step{Name: name, Kind: "convert", Parallelism: b.Parallelism(in)}
+	s := &plan.Step{Name: name, Verb: plan.Map, Kind: "convert", Parallelism: b.Parallelism(in)}
 	s.New = func() operator.Operator {
 		outlet, to := operator.NewOutlet(s.Outputs[0].(*operator.Pool[U]), 0), make([]U, 1)
 		return operator.Func(func(_ int, batch operator.Batch, box operator.Outbox) error {

@@ -74,7 +74,7 @@ func onlyServed(p *nodev1.Plan) (tables []string) {
 		if s.Sink {
 			return nil
 		}
-		if s.Kind == "serve" {
+		if s.Served {
 			tables = append(tables, s.Name)
 		}
 	}

@@ -91,7 +91,8 @@ func encodePlan(p *plan.Plan) *nodev1.Plan {
 	for _, s := range p.Graph.Steps {
 		step := &nodev1.Plan_Step{
 			Name: validUTF8(s.Name), Kind: validUTF8(s.Kind), At: encode(&s.At, &nodev1.Plan_Position{}),
-			Source: s.Source != nil, Sink: s.Sink != nil, PartOf: validUTF8(ownerOf(s, positions)),
+			Source: s.Source != nil, Sink: s.Sink != nil, Served: s.Served != nil,
+			PartOf: validUTF8(ownerOf(s, positions)),
 		}
 		for _, alias := range s.Aliases {
 			step.Aliases = append(step.Aliases, validUTF8(alias))

@@ -56,7 +56,9 @@ func Table[K comparable, C, V any](
 //go:noinline
 func addRows(g *dataflow.Graph, name string, aliases []string, from, to any, model rows) {
 	// The log defines the table's order, so the step does not take InOrder.
-	s := &plan.Step{Name: name + "/rows", Kind: "process", NeedsOrder: true, HasRows: true, Upserts: true}
+	s := &plan.Step{
+		Name: name + "/rows", Verb: plan.ApplyChanges, Kind: "process", NeedsOrder: true, HasRows: true, Upserts: true,
+	}
 	for _, old := range aliases {
 		s.Aliases = append(s.Aliases, old+"/rows")
 	}

@@ -850,7 +850,9 @@ type Plan_Step struct {
 	// Go types of its records by output port, such as "main.Order".
 	Outputs []string `protobuf:"bytes,7,rep,name=outputs,proto3" json:"outputs,omitempty"`
 	// If a verb or connector has added the step and made up its name, the step that has the name from the flow.
-	PartOf        string `protobuf:"bytes,8,opt,name=part_of,json=partOf,proto3" json:"part_of,omitempty"`
+	PartOf string `protobuf:"bytes,8,opt,name=part_of,json=partOf,proto3" json:"part_of,omitempty"`
+	// Its rows can be read from outside the flow.
+	Served        bool `protobuf:"varint,9,opt,name=served,proto3" json:"served,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -939,6 +941,13 @@ func (x *Plan_Step) GetPartOf() string {
 		return x.PartOf
 	}
 	return ""
+}
+
+func (x *Plan_Step) GetServed() bool {
+	if x != nil {
+		return x.Served
+	}
+	return false
 }
 
 // Vertex is a chain of steps that run in the same tasks.
@@ -1467,7 +1476,7 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\vlost_voters\x18\v \x03(\tR\n" +
 	"lostVoters\x12#\n" +
 	"\rstalled_nodes\x18\f \x03(\tR\fstalledNodes\x12!\n" +
-	"\fsilent_nodes\x18\r \x03(\tR\vsilentNodes\"\xfc\x06\n" +
+	"\fsilent_nodes\x18\r \x03(\tR\vsilentNodes\"\x94\a\n" +
 	"\x04Plan\x12 \n" +
 	"\vfingerprint\x18\x01 \x01(\tR\vfingerprint\x12\x1c\n" +
 	"\tguarantee\x18\x02 \x01(\tR\tguarantee\x12\x1d\n" +
@@ -1476,7 +1485,7 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\x05steps\x18\x04 \x03(\v2\x12.node.v1.Plan.StepR\x05steps\x120\n" +
 	"\bvertices\x18\x05 \x03(\v2\x14.node.v1.Plan.VertexR\bvertices\x12(\n" +
 	"\x05edges\x18\x06 \x03(\v2\x12.node.v1.Plan.EdgeR\x05edges\x121\n" +
-	"\bwarnings\x18\a \x03(\v2\x15.node.v1.Plan.WarningR\bwarnings\x1a\xcf\x01\n" +
+	"\bwarnings\x18\a \x03(\v2\x15.node.v1.Plan.WarningR\bwarnings\x1a\xe7\x01\n" +
 	"\x04Step\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12&\n" +
@@ -1485,7 +1494,8 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\x06source\x18\x05 \x01(\bR\x06source\x12\x12\n" +
 	"\x04sink\x18\x06 \x01(\bR\x04sink\x12\x18\n" +
 	"\aoutputs\x18\a \x03(\tR\aoutputs\x12\x17\n" +
-	"\apart_of\x18\b \x01(\tR\x06partOf\x1aT\n" +
+	"\apart_of\x18\b \x01(\tR\x06partOf\x12\x16\n" +
+	"\x06served\x18\t \x01(\bR\x06served\x1aT\n" +
 	"\x06Vertex\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vparallelism\x18\x02 \x01(\x03R\vparallelism\x12\x14\n" +

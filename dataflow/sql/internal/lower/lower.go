@@ -190,7 +190,7 @@ func version(of, digest string) dataflow.Option {
 func (s *step) timed() dataflow.Option {
 	return func(p *plan.Step) {
 		version("query", s.digest)(p)
-		p.Kind, p.AnyOrder = s.role, true
+		p.Verb, p.Kind, p.AnyOrder = plan.Query, s.role, true
 	}
 }
 
@@ -217,7 +217,7 @@ func (s *step) calc(in stream, part string, to any, keys, values []*expr.Expr) {
 		Name: s.name + part, Updates: in.updates, Drops: s.catalog.Drops, Problem: in.problem,
 		Admission: s.admission,
 	}
-	p := &plan.Step{Name: s.name + part, Kind: "calc", Parallelism: s.builder.Parallelism(in.from)}
+	p := &plan.Step{Name: s.name + part, Verb: plan.Query, Kind: "calc", Parallelism: s.builder.Parallelism(in.from)}
 	p.New = func() operator.Operator { return c.New(p.Outputs[0]) }
 	added := process.Step{Step: p, From: []any{in.from}, To: []any{to}}
 	if _, ok := to.(*steps.Keyed); ok {
