@@ -16,6 +16,7 @@ import (
 // records of later ones, which the flow would write again. The ledger or the topic itself can show that
 // it has none.
 func (s *sink[T]) Claim(ctx context.Context, r operator.Recovery) error {
+	s.warnOfEarlierRecords(ctx, r, s.currentSite())
 	return s.claim(ctx, r, s.currentLedger(), s.currentSite())
 }
 
