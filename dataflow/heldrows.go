@@ -35,8 +35,8 @@ func (g *Graph) warnHeldRowsOf(source int) {
 			continue
 		}
 		isMixed := slices.ContainsFunc(sources, func(other *plan.Step) bool { return !other.Source.Preload })
-		if isMixed && len(sources) > 1 && g.waitsForWatermark(i) {
-			continue // the records of the other sources wait, too
+		if isMixed && len(sources) > 1 && (g.waitsForWatermark(i) || s.ByEventTime && s.Revises) {
+			continue // the records of the other sources wait, too, or their results are corrected
 		}
 		for _, in := range s.RecordInputs() {
 			if holders[i] == nil {

@@ -63,7 +63,8 @@ const (
 	JoinOn    // also JoinBy
 
 	Spatial // a step of package spatial
-	Query   // a step of SQL
+	Query   // a step of SQL that has state
+	Calc    // a step of SQL that computes keys and columns
 
 	verbCount
 )

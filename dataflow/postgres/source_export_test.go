@@ -85,3 +85,6 @@ func (r keyReader) Read(ctx context.Context, in *operator.Intake[int]) error {
 	}
 	return err
 }
+
+// IsCounted reports whether the rows of a feed's first table must not be repeated.
+func IsCounted(f *Feed) bool { return f.source.tables[0].isCounted() }

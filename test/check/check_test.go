@@ -48,6 +48,14 @@ var rules = map[string]struct {
 		"actors/c.go": `package a; func a() { _ = replacer.Replace(err.Error()) + strings.TrimSpace(e.Error) }`,
 		"actors/d.go": `package a; func a() { _ = err.Error() == "EOF" || err.Error() == logged }`,
 	}},
+	"prose": {checkProse, map[string]string{
+		"actors/a.go": `package a; func a() { _ = s.Kind == "filter" || r.Kind == "v" || u.Kind == Deleted }`,
+		"actors/b.go": `package a; func a() { kind := s.Kind; _ = strings.HasPrefix(kind, prefix) }`,
+		"actors/c.go": `package a; const hold = "hold"; func a() { _ = hold != s.Kind }`,
+		"actors/d.go": `package a; func a() { switch s.Kind { case "map": }; switch f.Kind { case Lag: } }`,
+		"actors/e.go": `package a; var maps = []string{"map"}; func a() { _ = slices.Contains(maps, s.Kind) }`,
+		"actors/f.go": `package a; func a() { _ = strings.Contains(w.Warning, "collation") }`,
+	}},
 	"if headers": {checkIfHeaders, map[string]string{
 		"actors/a.go":      `package a; func a() { if done = true; err != nil {}; if n := f(); n > 0 {} }`,
 		"actors/a_test.go": `package a; func a() { if f(); done {}; if s.n++; s.n > 9 {} }`,

@@ -1,13 +1,6 @@
 package check
 
-import (
-	"go/ast"
-	"go/token"
-	"maps"
-	"path"
-	"slices"
-	"strings"
-)
+import "go/ast"
 
 // errorTextReaders has the functions that may search the text of an error, by directory and name, with the reason.
 var errorTextReaders = map[string]string{
@@ -32,80 +25,20 @@ var errorTextReaders = map[string]string{
 // checkErrorText keeps the product from deciding by the text of an error, which a new wording would break in silence.
 // Errors have types and fields for that.
 func checkErrorText(t *tree) {
-	unused := maps.Clone(errorTextReaders)
-	for _, f := range t.product {
-		for _, d := range f.Decls {
-			function, ok := d.(*ast.FuncDecl)
-			if !ok || match("test/...", f.dir) {
-				continue
-			}
-			name := path.Base(f.dir) + "." + function.Name.Name
-			for _, at := range searchesOfErrorText(function) {
-				delete(unused, name)
-				if errorTextReaders[name] == "" {
-					t.report(at, "%s searches the text of an error; use errors.Is or a field, or list it in "+
-						"errorTextReaders if the error is a library's", name)
-				}
-			}
+	isErrorText := func(e ast.Expr) bool {
+		call, ok := e.(*ast.CallExpr)
+		if !ok {
+			return false
 		}
+		s, ok := call.Fun.(*ast.SelectorExpr)
+		return ok && s.Sel.Name == "Error" && len(call.Args) == 0
 	}
-	if slices.Contains(t.modules, ".") { // the repository, and not a canary
-		for name := range unused {
-			t.found = append(t.found, name+" searches no text of an error; remove it from errorTextReaders")
-		}
+	isLiteral := func(_ *file, e ast.Expr) bool {
+		literal, ok := e.(*ast.BasicLit)
+		return ok && literal.Value != `""`
 	}
-}
-
-// textSearches has the beginnings of the names by which strings, bytes and regexp search a text.
-var textSearches = []string{
-	"Contains", "Cut", "EqualFold", "Fields", "Find", "HasPrefix", "HasSuffix", "Index", "LastIndex", "Match",
-	"Replace", "Split", "Sscan", "TrimPrefix", "TrimSuffix",
-}
-
-// searchesOfErrorText returns where a function searches a result of a method Error, or compares it with a literal. It
-// follows the text through variables, but not into other functions.
-func searchesOfErrorText(function ast.Node) (at []ast.Node) {
-	texts := map[string]bool{} // names of variables
-	var isText func(e ast.Expr) bool
-	isText = func(e ast.Expr) bool {
-		switch e := e.(type) {
-		case *ast.Ident:
-			return texts[e.Name]
-		case *ast.BinaryExpr:
-			return e.Op == token.ADD && (isText(e.X) || isText(e.Y))
-		case *ast.CallExpr:
-			s, ok := e.Fun.(*ast.SelectorExpr)
-			return ok && s.Sel.Name == "Error" && len(e.Args) == 0 || slices.ContainsFunc(e.Args, isText)
-		}
-		return false
-	}
-	ast.Inspect(function, func(n ast.Node) bool {
-		switch n := n.(type) {
-		case *ast.AssignStmt:
-			for i, value := range n.Rhs {
-				if name, ok := n.Lhs[i].(*ast.Ident); ok && name.Name != "_" && isText(value) {
-					texts[name.Name] = true
-				}
-			}
-		case *ast.BinaryExpr:
-			literal, ok := n.Y.(*ast.BasicLit)
-			if ok && (n.Op == token.EQL || n.Op == token.NEQ) && literal.Value != `""` && isText(n.X) {
-				at = append(at, n)
-			}
-		case *ast.CallExpr:
-			s, ok := n.Fun.(*ast.SelectorExpr)
-			isSearch := func(prefix string) bool { return strings.HasPrefix(s.Sel.Name, prefix) }
-			if ok && !isSlices(s.X) && slices.ContainsFunc(textSearches, isSearch) &&
-				slices.ContainsFunc(n.Args, isText) {
-				at = append(at, n)
-			}
-		}
-		return true
-	})
-	return at
-}
-
-func isSlices(e ast.Expr) bool {
-	name, ok := e.(*ast.Ident)
-	return ok && name.Name == "slices"
+	textRule{
+		isSource: isErrorText, isFixed: isLiteral, readers: errorTextReaders, listName: "errorTextReaders",
+		advice: "searches the text of an error; use errors.Is or a field",
+	}.check(t)
 }

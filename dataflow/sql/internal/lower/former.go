@@ -36,7 +36,7 @@ func (f *Flow) match(corrected, former *plan.Graph) {
 	}
 	neighbors, seen := neighborsIn(corrected), map[*plan.Step]bool{}
 	for _, first := range corrected.Steps {
-		if seen[first] || first.VersionOf != "query" || !differs(first) {
+		if seen[first] || first.VersionOf != ofQuery || !differs(first) {
 			continue
 		}
 		seen[first] = true
@@ -72,7 +72,7 @@ func (f *Flow) match(corrected, former *plan.Graph) {
 func widthsIn(g *plan.Graph) map[string]int {
 	widths := map[string]int{}
 	for _, s := range g.Steps {
-		if s.Kind == "calc" {
+		if s.Verb == plan.Calc {
 			widths[g.Steps[s.Inputs[0].From].Name] = s.New().(interface{ InputWidth() int }).InputWidth()
 		}
 	}
@@ -97,7 +97,7 @@ func neighborsIn(g *plan.Graph) map[*plan.Step][]*plan.Step {
 	for _, to := range g.Steps {
 		for _, in := range to.Inputs {
 			from := g.Steps[in.From]
-			isPanes := from.VersionOf == "query" && strings.HasPrefix(to.Name, from.Name+"/")
+			isPanes := from.VersionOf == ofQuery && strings.HasPrefix(to.Name, from.Name+"/")
 			if isPanes || hasChanges(from.Outputs[in.Port]) {
 				all[from], all[to] = append(all[from], to), append(all[to], from)
 			}

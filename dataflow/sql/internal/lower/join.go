@@ -183,7 +183,7 @@ func (f *Flow) asOf(n *rel.Node, in stream) stream {
 	out := s.output(dataflow.AsOf(s.keyed(in, "in", n.Exprs, columns), s.name, table,
 		func(c steps.Change, r row.Row, _ bool) (steps.Change, bool) {
 			return steps.Change{Row: c.Row + cmp.Or(r, none), Weight: 1}, true
-		}, version("query", s.digest), func(p *plan.Step) { p.RowStates = nil })) // a reset drops the waiting rows, too
+		}, version(ofQuery, s.digest), func(p *plan.Step) { p.RowStates = nil })) // a reset drops the waiting rows, too
 	out.carry(in, columns, 0, 0)
 	for i, c := range n.Source.Columns {
 		out.add(n.New[i], n.Source.Name+"."+c.Name)

@@ -186,10 +186,13 @@ func version(of, digest string) dataflow.Option {
 	return func(s *plan.Step) { s.Version, s.VersionOf = max(int(n>>1), 1), of }
 }
 
+// ofQuery is the field VersionOf of the steps whose version is a hash of their query.
+const ofQuery = "query"
+
 // timed returns the option of a step whose state ends with event time, and whose rows only append.
 func (s *step) timed() dataflow.Option {
 	return func(p *plan.Step) {
-		version("query", s.digest)(p)
+		version(ofQuery, s.digest)(p)
 		p.Verb, p.Kind, p.AnyOrder = plan.Query, s.role, true
 	}
 }
@@ -217,7 +220,7 @@ func (s *step) calc(in stream, part string, to any, keys, values []*expr.Expr) {
 		Name: s.name + part, Updates: in.updates, Drops: s.catalog.Drops, Problem: in.problem,
 		Admission: s.admission,
 	}
-	p := &plan.Step{Name: s.name + part, Verb: plan.Query, Kind: "calc", Parallelism: s.builder.Parallelism(in.from)}
+	p := &plan.Step{Name: s.name + part, Verb: plan.Calc, Kind: "calc", Parallelism: s.builder.Parallelism(in.from)}
 	p.New = func() operator.Operator { return c.New(p.Outputs[0]) }
 	added := process.Step{Step: p, From: []any{in.from}, To: []any{to}}
 	if _, ok := to.(*steps.Keyed); ok {

@@ -99,7 +99,7 @@ func (f *Flow) mergedWindows(n, w *rel.Node, in stream) stream {
 	g, kind := f.grouping(n, in, rel.ColumnsOf(w.New...)), w.Time.Type.Kind
 	s := f.step(n.At, "window", g.query+in.list("in "+w.Windows.String()+" of", []*expr.Expr{w.Time}), in)
 	windowed := dataflow.Window(s.keyed(in, "in", g.keys, g.aggregates.Inputs), specOf(w.Windows))
-	panes := dataflow.Aggregate(windowed, s.name, g.aggregates.Mergeable(s.query), version("query", s.digest))
+	panes := dataflow.Aggregate(windowed, s.name, g.aggregates.Mergeable(s.query), version(ofQuery, s.digest))
 	out := g.output(s, dataflow.Map(panes, s.name+"/out", func(p dataflow.Pane[row.Row, row.Row]) steps.Change {
 		return withBounds(p.Key, p.Value, kind, p.Start, p.End)
 	}))
@@ -115,7 +115,7 @@ func (f *Flow) sessions(n *rel.Node, in stream) stream {
 	rows := agg.On(func(c steps.Change) row.Row { return row.Row(strings.Clone(string(c.Row))) }, agg.List[row.Row]())
 	rows.Name = s.query
 	windowed := dataflow.Window(s.keyed(in, "in", n.Exprs, columns), specOf(n.Windows))
-	panes := dataflow.Aggregate(windowed, s.name, rows, version("query", s.digest), dataflow.AnyOrder())
+	panes := dataflow.Aggregate(windowed, s.name, rows, version(ofQuery, s.digest), dataflow.AnyOrder())
 	out := s.output(dataflow.FlatMap(panes, s.name+"/out",
 		func(p dataflow.Pane[row.Row, []row.Row]) iter.Seq[steps.Change] {
 			return func(yield func(steps.Change) bool) {
@@ -154,7 +154,7 @@ func (f *Flow) dedupe(n *rel.Node, in stream) stream {
 	columns := in.needed(n.Needed)
 	s := f.step(n.At, "dedupe", "dedupe"+in.list("by", n.Exprs)+in.list("with", columns), in)
 	out := s.output(dataflow.Dedupe(s.keyed(in, "in", n.Exprs, columns), s.name, n.Span, dataflow.InOrder(),
-		version("query", s.digest)))
+		version(ofQuery, s.digest)))
 	out.carry(in, columns, 0, 0)
 	return out
 }
