@@ -166,6 +166,9 @@ func (b *binding) shape(p *catalog.Publication) position.Shape {
 		if l.IsNative {
 			s.Natives = append(s.Natives, l.OID)
 		}
+		if l.IsLeaving {
+			s.Leaving = append(s.Leaving, l.OID)
+		}
 		if l.Link != 0 {
 			s.Links[l.OID] = l.Link
 		}
@@ -183,6 +186,7 @@ func (b *binding) shape(p *catalog.Publication) position.Shape {
 				Name: c.Name, Number: c.Number, Type: c.Type, Version: d.Version,
 				Field: c.field.Name + " " + schemaOf(c.field), IsInteger: isInteger(c.Column),
 				Labels: d.Labels, Stored: c.field.Stored, Form: c.form(d), Default: d.Default,
+				Attributes: d.Attributes,
 			})
 		}
 		return all

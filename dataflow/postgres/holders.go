@@ -17,6 +17,7 @@ type holder struct {
 	*plan.Step
 	isTotal bool // its state covers all rows so far, and not a window
 	seesGap bool // it can tell a Gap from a row, so it may get rows again
+	isGuess bool // but a step may have dropped the Gap, or made it a record like any other
 }
 
 // A trail describes the steps between a table and another step.
@@ -58,6 +59,7 @@ func (t *followed) findHolders(steps []*plan.Step) (all []holder) {
 		}
 		if holds(s) {
 			h := holder{Step: s, seesGap: isChanges && t.seesGap(s, way, record)}
+			h.isGuess = h.seesGap && (way.isFiltered || way.isFanned || !hasPart(record, isOp))
 			h.isTotal = s.Sink == nil && !way.isTable && s.Verb != plan.Dedupe && (s.HasRows || !s.ByEventTime)
 			all = append(all, h)
 			if h.seesGap {
@@ -118,7 +120,6 @@ func holds(s *plan.Step) bool {
 // sinks it goes by the properties of the steps before them and by the type of their records.
 func (t *followed) seesGap(s *plan.Step, way trail, record reflect.Type) bool {
 	isProcessor := s.Has(plan.RunsProcessor) && !s.IsInOrder // otherwise rows may overtake the Gap
-	isOp := func(t reflect.Type) bool { return t == reflect.TypeFor[Op]() }
 	isFlag := func(t reflect.Type) bool { return t.Kind() == reflect.Bool }
 	isText := func(t reflect.Type) bool { return t.Kind() == reflect.String || t == reflect.TypeFor[[]byte]() }
 	switch {
@@ -131,6 +132,8 @@ func (t *followed) seesGap(s *plan.Step, way trail, record reflect.Type) bool {
 	}
 	return !way.isFiltered && !way.isFanned && (hasPart(record, isText) || hasPart(record, isFlag))
 }
+
+func isOp(t reflect.Type) bool { return t == reflect.TypeFor[Op]() }
 
 // hasPart reports whether a type or one of its fields matches.
 func hasPart(t reflect.Type, matches func(reflect.Type) bool) bool {

@@ -11,8 +11,9 @@ import (
 // A partitionWatch is the state of the checks of partitioned tables in a session. The stream does not report that a
 // partition is attached, detached, dropped or truncated.
 type partitionWatch struct {
-	tables []*binding
-	due    time.Time // of the next check
+	tables    []*binding
+	due       time.Time // of the next check
+	firstRows firstRows
 }
 
 // partitionPause is the shortest time between two periodic checks. An idle reader has its turn once a second.
@@ -61,19 +62,42 @@ func hasPartitions(s *position.Shape, all []catalog.Partition) bool {
 	return len(all) == len(s.Files) && !slices.ContainsFunc(all, differs)
 }
 
-// checkOrigin schedules a reread if the current change is of a partition that has come and gone between two checks.
+// checkOrigin suspects a table if the current change is of a partition whose rows have come or gone between two checks.
 // Before the first change of a partition, the server describes its table and then the partition.
-func (r *reader) checkOrigin(b *binding) error {
-	oid := r.stream.described
-	if oid == 0 || oid == b.table.OID || b.table.Kind != 'p' || !r.isAuto || !b.keepsRows {
+//
+// Counted rows stay counted when their partition is dropped or truncated, so nothing is wrong with them.
+func (r *reader) checkOrigin(l *layout, kind byte) error {
+	b, s := l.binding, r.stream
+	if b.table.Kind != 'p' || b.counts || b.skipsSnapshot || b.progress.From != 0 || b.progress.IsSuspect {
 		return nil
 	}
-	if b.progress.From != 0 || b.progress.Shape.Files[oid] != 0 {
+	if oid := s.described; oid != 0 && oid != b.table.OID && b.progress.Shape.Files[oid] == 0 {
+		if err := r.review(b); err != nil || b.progress.IsSuspect {
+			return err
+		}
+		if b.progress.Shape.Files[oid] == 0 {
+			r.suspect(b, "a partition has come and gone")
+			return nil
+		}
+	}
+	if kind != 'I' || l.keyErr != nil {
 		return nil
 	}
-	err := r.review(b)
-	if err == nil && b.progress.Shape.Files[oid] == 0 {
-		r.restartBehind(b, "a partition has come and gone")
+	isTruncated, err := s.partitions.firstRows.check(r.session, s, l)
+	if isTruncated {
+		r.suspect(b, truncatedAtBirth)
 	}
 	return err
+}
+
+// suspect has a table read again if the feed does that by itself, and otherwise reports that its rows may differ.
+func (r *reader) suspect(b *binding, why string) {
+	b.progress.IsSuspect = true
+	r.at.Changed()
+	if r.isAuto {
+		r.restartBehind(b, why)
+	} else {
+		r.showSuspicion(b, why)
+		r.site.Count("suspect_tables", 1)
+	}
 }

@@ -332,8 +332,13 @@ func (r *reader) review(only ...*binding) error {
 	case err != nil || slices.ContainsFunc(verdicts, verdict.isDue):
 		return errChanged
 	}
+	var redefined []*binding // another type or collation may have other rules
 	for i, b := range all {
+		if r.at.Tables[b.step].Shape.IsRedefined(&verdicts[i].shape) {
+			redefined = append(redefined, b)
+		}
 		r.keepShape(b, verdicts[i])
 	}
+	r.warnOfUses(redefined)
 	return nil
 }

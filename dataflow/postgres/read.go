@@ -126,9 +126,12 @@ func tableOf[K comparable, V any](
 // cannot see a [Gap]; see [AllowRepeats]. Changed columns then apply only to later changes. To sum insertions, use
 // [ReadEvents].
 //
-// A processor or sink is taken to see a Gap if its records have an [Op]. Otherwise no filter may come before it, and
-// its records must not be of type V. A sink must also follow no FlatMap, and have a string or bool in its records. Such
-// a processor gets a Gap before each reread.
+// A sink, or a processor without InOrder, is taken to see a Gap if its records have an [Op]. Otherwise its records must
+// not be of type V, and each step before it must pass every record on, as Map and KeyBy do. A processor may also follow
+// FlatMap, and a sink must have a string or bool in its records. Such a processor gets a Gap before each reread.
+//
+// Only an Op behind steps that pass every record on is certain. In the other cases a reread raises a finding, unless
+// [AllowRepeats] names the step.
 //
 // The stream has one task. To keep the changes of a row in order, call KeyBy with dataflow.Parallelism(1).
 func ReadChanges[K comparable, V any](f *Feed, name, table string, opts ...TableOption) dataflow.Stream[Change[K, V]] {

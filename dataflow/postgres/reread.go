@@ -26,6 +26,9 @@ func (r *reader) restart(f *followed, from position.LSN, why string) {
 		r.site.Count("rereads", 1)
 		r.site.Log.Warn("reading a table again", "table", f.name, "why", why)
 	}
+	if !t.IsEmpty() && !f.skipsSnapshot {
+		r.showRepeats(f)
+	}
 	t.Restart(from, newRound(f.keepsRows && (!t.IsEmpty() || t.Round != 0)), !f.skipsSnapshot)
 	r.at.Seen, r.horizon = max(r.at.Seen, from), horizon{}
 	r.at.Changed()

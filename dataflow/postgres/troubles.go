@@ -3,6 +3,7 @@ package postgres
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
@@ -56,6 +57,7 @@ func (s *source) AdviseOnQuiet() string {
 // These are topics of a reader's troubles, with the step of a table.
 type (
 	suspicionOf string
+	repeatsOf   string
 	lockOn      string
 	updatesOf   string
 )
@@ -70,6 +72,20 @@ func (r *reader) showSuspicion(b *binding, why string) {
 	}
 	what := fmt.Sprintf("the rows of step %s may differ from those of table %s: %s", b.step, b.table.SQL, why)
 	r.troubles.Begin(r.site, suspicionOf(b.step), what, advice)
+}
+
+// showRepeats reports that a reread gives rows to steps which only may be able to tell them from new ones. Only the
+// author of the flow knows, so the report stays until the flow stops.
+func (r *reader) showRepeats(f *followed) {
+	names := f.listHolders(func(h holder) bool { return h.isGuess && !slices.Contains(f.repeatable, h.Name) })
+	if names == "" {
+		return
+	}
+	what := fmt.Sprintf("step %s gets the rows of table %s a second time, and may count or append them twice",
+		names, f.name)
+	advice := "check its results; if it handles Gap or duplicates, give the table the option postgres.AllowRepeats(" +
+		names + "), and otherwise read the table with postgres.ReadEvents"
+	r.troubles.Begin(r.site, repeatsOf(f.step), what, advice)
 }
 
 // noteFailingUpdates notes whether a published table has changed so that the server refuses its updates.

@@ -30,7 +30,7 @@ func (v *survey) checkUses(all []*binding, t operator.Trial) error {
 	return operator.Permanent(errors.Join(refusals...))
 }
 
-// warnOfUses logs the differences that the start has let pass.
+// warnOfUses logs the differences that the start has let pass, or that a migration has brought.
 func (r *reader) warnOfUses(all []*binding) {
 	differences, err := r.differences(all)
 	if err != nil && r.session.ctx.Err() == nil {

@@ -8,6 +8,8 @@ type Use struct {
 	IsDerived bool
 	// Constants has the texts of the other operands, if they are all constants.
 	Constants []string
+	// Target is the name of the type that a use of the class Parse gives, as in pg_type.
+	Target string
 }
 
 // An Op is a class of operations. Its value is a verb for messages.
@@ -26,6 +28,7 @@ const (
 	FoldCase     Op = "changes the case of"     // lower, upper, ILIKE and their like
 	Divide       Op = "divides with"            // the operator /
 	Cast         Op = "takes the text of"       // a cast to text, or ||
+	Parse        Op = "casts"                   // a cast of a text to another type
 	Format       Op = "formats"                 // concat, format and their like
 	JSON         Op = "makes JSON of"           // to_jsonb and its like
 	Compute      Op = "computes with"           // any other function

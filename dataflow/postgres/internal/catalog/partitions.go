@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
 )
 
 // A Partition has those fields of a [Leaf] that change when rows come or go without a message in the stream.
@@ -29,4 +31,21 @@ func Partitions(ctx context.Context, conn *pgx.Conn, table uint32) ([]Partition,
 		err = row.Scan(&p.OID, &p.File, &p.Link)
 		return p, err
 	})
+}
+
+// IsCreatedSince reports whether a relation has become a partition in a transaction, or in one with a later ID.
+func IsCreatedSince(ctx context.Context, conn *pgx.Conn, partition, xid uint32) (isNew bool, err error) {
+	const query = `SELECT EXISTS (
+		SELECT FROM pg_catalog.pg_inherits WHERE inhrelid = $1 AND age(xmin) BETWEEN 0 AND age($2::int8::text::xid))`
+	err = conn.QueryRow(ctx, query, partition, int64(xid)).Scan(&isNew)
+	return isNew, err
+}
+
+// EndOfWAL returns a position after all commits that the connection has seen.
+func EndOfWAL(ctx context.Context, conn *pgx.Conn) (end position.LSN, err error) {
+	var text string
+	if err = conn.QueryRow(ctx, "SELECT pg_current_wal_insert_lsn()::text").Scan(&text); err == nil {
+		err = end.UnmarshalText([]byte(text))
+	}
+	return end, err
 }

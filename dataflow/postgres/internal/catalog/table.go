@@ -51,6 +51,7 @@ type Leaf struct {
 	Key       []string // the columns that it logs, unless it logs whole rows
 	IsNative  bool     // it was created as a partition and has its first file, so the WAL has had all its rows
 	Link      int64    // the sum of the IDs of the transactions that have attached it and its ancestors, or 0
+	IsLeaving bool     // it or an ancestor is being detached concurrently
 }
 
 // A Detail has the properties of a column.
@@ -63,6 +64,7 @@ type Detail struct {
 	IsText     bool              // its type is one of strings
 	Default    uint32            // OID of its default, or 0
 	Labels     map[uint32]string // by OID, if the type is an enum, or has one below its domains and arrays
+	Attributes string            // lists those of the composite types in it
 }
 
 const describeProperties = `
@@ -80,9 +82,9 @@ FROM pg_catalog.pg_class c WHERE oid = $1`
 // The function pg_partition_tree would lock each partition. One that was attached has no column that has been inherited
 // since the command that created its type.
 const describeLeaves = `
-WITH RECURSIVE tree (oid, link, is_native) AS (
-	SELECT $1::oid, 0::int8, true
-	UNION ALL SELECT inhrelid, link + i.xmin::text::int8, is_native AND EXISTS (
+WITH RECURSIVE tree (oid, link, is_leaving, is_native) AS (
+	SELECT $1::oid, 0::int8, false, true
+	UNION ALL SELECT inhrelid, link + i.xmin::text::int8, is_leaving OR inhdetachpending, is_native AND EXISTS (
 		SELECT FROM pg_catalog.pg_class c JOIN pg_catalog.pg_type t ON t.oid = reltype
 		JOIN pg_catalog.pg_attribute a ON attrelid = c.oid AND attinhcount > 0 AND a.xmin = t.xmin AND a.cmin = t.cmin
 		WHERE c.oid = inhrelid AND t.xmin = i.xmin)
@@ -93,7 +95,7 @@ SELECT c.oid, relfilenode, format('%I.%I', nspname, relname), relreplident, relp
 		ON attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
 		WHERE indrelid = c.oid AND indisvalid AND indimmediate
 			AND CASE relreplident WHEN 'i' THEN indisreplident WHEN 'd' THEN indisprimary END),
-	is_native AND relfilenode = c.oid, link
+	is_native AND relfilenode = c.oid, link, is_leaving
 FROM tree JOIN pg_catalog.pg_class c USING (oid) JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace
 WHERE relkind <> 'p' ORDER BY 3`
 
@@ -105,7 +107,14 @@ SELECT attnum, xmin::text::oid, attstorage <> 'p', attgenerated = 'v',
 	WITH RECURSIVE types (oid) AS (
 		SELECT atttypid UNION SELECT greatest(typbasetype, typelem) FROM types JOIN pg_catalog.pg_type USING (oid)
 	)
-	SELECT jsonb_object_agg(e.oid, enumlabel) FROM types JOIN pg_catalog.pg_enum e ON enumtypid = types.oid)
+	SELECT jsonb_object_agg(e.oid, enumlabel) FROM types JOIN pg_catalog.pg_enum e ON enumtypid = types.oid), (
+	WITH RECURSIVE types (oid, attribute) AS (
+		SELECT atttypid, NULL::text
+		UNION SELECT coalesce(a.atttypid, greatest(typbasetype, typelem)), a.attrelid || '.' || a.attnum
+		FROM types JOIN pg_catalog.pg_type USING (oid)
+		LEFT JOIN pg_catalog.pg_attribute a ON a.attrelid = typrelid AND a.attnum > 0 AND NOT a.attisdropped
+	)
+	SELECT coalesce(string_agg(attribute, ' ' ORDER BY attribute COLLATE "C"), '') FROM types)
 FROM pg_catalog.pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped`
 
 // DescribeTable returns the table with a name as SQL has it.

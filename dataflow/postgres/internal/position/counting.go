@@ -54,7 +54,9 @@ func (s *Shape) Partitions(now *Shape) (areDropped, areAttached bool) {
 		areDropped = areDropped || now.Files[oid] == 0
 	}
 	for oid := range now.Files {
-		areAttached = areAttached || s.Files[oid] == 0 && !slices.Contains(now.Natives, oid)
+		isNew := s.Files[oid] == 0 && !slices.Contains(now.Natives, oid)
+		isBack := s.Links[oid] != 0 && s.Links[oid] != now.Links[oid] && !slices.Contains(now.Leaving, oid)
+		areAttached = areAttached || isNew || isBack
 	}
 	return areDropped, areAttached
 }

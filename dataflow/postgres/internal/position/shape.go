@@ -30,6 +30,7 @@ type Shape struct {
 	// Only the present shape has these.
 	Names   []string `json:"-"` // of all columns of the table
 	Natives []uint32 `json:"-"` // partitions that have got no row without a change in the stream
+	Leaving []uint32 `json:"-"` // partitions that are being detached
 }
 
 // A Column is a column that the flow reads.
@@ -47,6 +48,8 @@ type Column struct {
 	Stored  string `json:"stored,omitempty"`  // the name of its field in the flow's state
 	Form    uint32 `json:"form,omitempty"`    // see [FormOf]
 	Default uint32 `json:"default,omitempty"` // OID
+	// Attributes lists those of the composite types in the column. With others, each value has another text.
+	Attributes string `json:"attributes,omitempty"`
 
 	// The stream may still describe the column as it was before a harmless change.
 	FormerNames []string `json:"former_names,omitempty"`
@@ -78,6 +81,12 @@ func (s *Shape) Column(number int16) Column {
 		}
 	}
 	return Column{}
+}
+
+// IsRedefined reports whether a column that the flow reads has been altered, even if that has kept its values.
+func (s *Shape) IsRedefined(now *Shape) bool {
+	isSame := func(a, b Column) bool { return a.Version == b.Version }
+	return !slices.EqualFunc(s.Columns, now.Columns, isSame)
 }
 
 // A Difference says how a table has changed. At most one field is set.
@@ -210,6 +219,9 @@ func (c Column) valueChange(before Column, isRewritten bool) string {
 	// Each rewrite gives a new version to the columns that were added with a default. ALTER TYPE replaces the default.
 	if isRewritten && before.Version != c.Version && (c.Default == 0 || c.Default != before.Default) {
 		return "has been rewritten"
+	}
+	if before.Attributes != "" && before.Attributes != c.Attributes {
+		return "has a composite type that has gained or lost an attribute"
 	}
 	for _, oid := range slices.Sorted(maps.Keys(before.Labels)) {
 		if label, ok := c.Labels[oid]; ok && label != before.Labels[oid] {

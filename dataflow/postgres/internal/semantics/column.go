@@ -22,6 +22,7 @@ type column struct {
 	typeName         string   // the same in the catalog, without its schema
 	labels           []string // of an enum, in its order
 	collation        collation
+	casts            []cast // of the database
 }
 
 // A sqlType is a type in the words of scripts, where they have one.
@@ -108,6 +109,13 @@ func describe(
 	c.actual = parseType(name)
 	c.actual.isArray = isArray
 
+	isCast := func(u dynamic.Use) bool { return isOneOf(u, dynamic.Cast, dynamic.Parse) }
+	if slices.ContainsFunc(declared.Uses(), isCast) {
+		rows, _ := conn.Query(ctx, listCasts) // rows has the error
+		if c.casts, err = pgx.CollectRows(rows, pgx.RowToStructByPos[cast]); err != nil {
+			return nil, err
+		}
+	}
 	rows, _ := conn.Query(ctx, describeCollation, t.OID, c.Number) // rows has the error
 	c.collation, err = pgx.CollectOneRow(rows, pgx.RowToStructByPos[collation])
 	return c, err

@@ -3,10 +3,9 @@
 package semantics
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -46,15 +45,16 @@ func (d Database) Compare(
 	}
 
 	var all []Difference
+	causes := map[string]bool{}
 	for _, u := range uses {
 		add := func(cause string, d Difference) {
-			isKnown := slices.ContainsFunc(all, func(x Difference) bool { return strings.HasSuffix(x.Text, cause) })
-			if cause != "" && !isKnown {
+			if cause != "" && !causes[cause] {
+				causes[cause] = true
 				d.Text = fmt.Sprintf("%s: the query %s column %s of %s, %s", u.At, u.Op, c.SQL, t.SQL, cause)
 				all = append(all, d)
 			}
 		}
-		ofType := c.typeDifference(u)
+		ofType := cmp.Or(c.castDifference(u), c.typeDifference(u))
 		if ofType == "" {
 			if ofType, err = c.constantDifference(ctx, d.Conn, u); err != nil {
 				return nil, err

@@ -132,9 +132,8 @@ func (c *column) enumDifference(u dynamic.Use) string {
 	for _, label := range c.labels {
 		quoted = append(quoted, quote(label))
 	}
-	return c.cause("is an enum, which is ordered by position; write array_position(ARRAY[%s], %s::text), and "+
-		"subscript that array to get a label back; extend it before the type gets a new label",
-		strings.Join(quoted, ", "), c.operand()) + orImport + c.orAsText()
+	return c.cause("is an enum, which is ordered by position; write CREATE TYPE %s AS ENUM (%s) before the table, "+
+		"and declare the column with that type", c.elementSQL, strings.Join(quoted, ", ")) + orImport + c.orAsText()
 }
 
 func (c *column) citextDifference(u dynamic.Use) string {

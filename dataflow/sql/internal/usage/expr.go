@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -89,8 +90,26 @@ func (a *analysis) result(e *expr.Expr, args []value) value {
 	case e.Op == expr.OpCast && isText(e):
 		a.operands(dynamic.Cast, e.Args, args)
 		return derivedFrom(collatable(e.Args, args)...)
+	case e.Op == expr.OpCast && e.Args[0].Type.Kind.IsString():
+		a.record(dynamic.Use{Op: dynamic.Parse, Target: catalogName(e.Type)}, e.At, args[0])
 	}
 	return a.apply(e, args)
+}
+
+// catalogNames has the names in pg_type of those built-in types that scripts print otherwise.
+var catalogNames = map[row.Kind]string{
+	row.Bool: "bool", row.Int2: "int2", row.Int4: "int4", row.Int8: "int8", row.Float4: "float4", row.Float8: "float8",
+}
+
+// catalogName returns the name of a type in pg_type.
+func catalogName(t row.Type) string {
+	switch {
+	case t.Kind == row.Array:
+		return "_" + catalogName(t.Element())
+	case t.Def != nil:
+		return t.Def.Name
+	}
+	return cmp.Or(catalogNames[t.Kind], t.Kind.String())
 }
 
 // resultOf returns the value of a CASE, given its pairs of a condition and a result, and its last result.

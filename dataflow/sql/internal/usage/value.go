@@ -67,12 +67,18 @@ func (v value) isFixedBy(all []value) bool {
 
 // use records an operation for the origins of a value. Of equal uses it keeps the first.
 func (a *analysis) use(op dynamic.Op, at fault.Pos, v value, constants ...string) {
+	a.record(dynamic.Use{Op: op, Constants: constants}, at, v)
+}
+
+// record adds a use to the columns of a value that have none like it.
+func (a *analysis) record(u dynamic.Use, at fault.Pos, v value) {
 	for _, o := range v.origins {
-		isKnown := slices.ContainsFunc(a.uses[o.Column], func(u dynamic.Use) bool {
-			return u.Op == op && u.IsDerived == o.isDerived && slices.Equal(u.Constants, constants)
+		isKnown := slices.ContainsFunc(a.uses[o.Column], func(x dynamic.Use) bool {
+			isSame := x.Op == u.Op && x.Target == u.Target && slices.Equal(x.Constants, u.Constants)
+			return isSame && x.IsDerived == o.isDerived
 		})
 		if !isKnown {
-			u := dynamic.Use{Op: op, At: at.Position().String(), IsDerived: o.isDerived, Constants: constants}
+			u.At, u.IsDerived = at.Position().String(), o.isDerived
 			a.uses[o.Column] = append(a.uses[o.Column], u)
 		}
 	}

@@ -4,11 +4,13 @@ package connect
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
 
@@ -42,6 +44,7 @@ CREATE TABLE other (n int PRIMARY KEY, answer text) WITH (connector = 'postgres'
 `
 
 const (
+	enum     = `CREATE TYPE level AS ENUM ('low', 'medium', 'high')`
 	levels   = `ARRAY['low', 'medium', 'high']`
 	position = `array_position(` + levels + `, sev::text)`
 	octets   = `string_to_array(split_part(ip::text, '/', 1), '.')::int[]`
@@ -51,9 +54,9 @@ const (
 type typedQuery struct{ query, message, mended string }
 
 var refusedQueries = []typedQuery{
-	{`max(sev) FROM t`, position, `(` + levels + `)[max(` + position + `)] FROM t`},
+	{`max(sev) FROM t`, enum, `(` + levels + `)[max(` + position + `)] FROM t`},
 	{`count(*) FILTER (WHERE sev >= 'high') FROM t`, "sev::text wherever", ""},
-	{`id FROM t ORDER BY sev LIMIT 1`, position, `id FROM t ORDER BY ` + position + ` LIMIT 1`},
+	{`id FROM t ORDER BY sev LIMIT 1`, enum, `id FROM t ORDER BY ` + position + ` LIMIT 1`},
 	{`array_agg(id ORDER BY coalesce(CASE WHEN id > 0 THEN sev END, 'low')) FROM t`, "an enum", ""},
 	{`array_agg(DISTINCT sev) FROM t`, "an enum", ""},
 	{`a FROM (WITH v AS (SELECT id FROM t ORDER BY sev) SELECT array_agg(id) AS a FROM v) o`, "an enum", ""},
@@ -179,10 +182,68 @@ func TestUsesAgainstPostgres(t *testing.T) {
 	p.must(p.stop())
 
 	script += "; INSERT INTO other " + answersOf(differing)
-	if got, err := p.plan(script); err != nil || !strings.Contains(got, position) {
+	if got, err := p.plan(script); err != nil || !strings.Contains(got, enum) {
 		t.Errorf("with state: got %q and %v, want a warning of the enum", got, err)
 	}
 	p.must(p.start(script))
 	p.await(func() string { return psql("SELECT count(answer) FROM other") }, fmt.Sprint(len(differing)))
 	p.equal(psql("TABLE other INTERSECT (" + answersOf(differing) + ")"))
+}
+
+// The remedy for an enum gives no wrong answer when the type gets another label.
+func TestDeclaredEnumRefusesLaterLabels(t *testing.T) {
+	t.Parallel()
+	p, psql := newTypedPlace(t)
+	query := []string{"max(sev) FROM t"}
+	script := enum + ";" + strings.Replace(typedScript, "sev text", "sev level", 1)
+	p.must(p.start(script + "INSERT INTO same " + answersOf(query)))
+	p.await(func() string { return psql("TABLE same") }, psql(answersOf(query)))
+
+	psql("ALTER TYPE level ADD VALUE 'fatal'")
+	psql("INSERT INTO t (id, sev) VALUES (4, 'fatal')")
+	p.await(func() string { return fmt.Sprint(strings.Contains(fmt.Sprint(p.job.Status()), "fatal")) }, "true")
+}
+
+// A user-defined cast gives other values than the text of its operand. A script calls its function instead.
+func TestUserDefinedCasts(t *testing.T) {
+	t.Parallel()
+	p, psql := newTypedPlace(t)
+	const functions = `
+		CREATE FUNCTION shout(l level) RETURNS text IMMUTABLE LANGUAGE sql AS $$ SELECT format('%s!', l) $$;
+		CREATE FUNCTION letters(s text) RETURNS int IMMUTABLE LANGUAGE sql AS $$ SELECT length(s) $$;
+		CREATE FUNCTION tag(l level) RETURNS text IMMUTABLE LANGUAGE sql AS $$ SELECT '#' || l $$;`
+	psql(functions + "CREATE CAST (level AS text) WITH FUNCTION shout; CREATE CAST (text AS int) WITH FUNCTION letters")
+	script := enum + ";" + functions + strings.Replace(typedScript, "sev text", "sev level", 1)
+	for query, remedy := range map[string]string{
+		"sev::text FROM t": "shout", "tag(sev) FROM t": "shout", "CAST(trim(name) AS int) FROM t": "letters",
+	} {
+		_, err := p.plan(script + "SELECT " + query)
+		p.refuses(err, "user-defined cast", "call its function "+remedy)
+	}
+
+	const row = " FROM t WHERE id = 1"
+	mended := []string{"shout(sev)" + row, "letters(trim(name))" + row, "id::text::bigint" + row}
+	meant := []string{"sev::text" + row, "CAST(trim(name) AS int)" + row, "id::text::bigint" + row}
+	p.must(p.start(script + "INSERT INTO same " + answersOf(mended)))
+	p.await(func() string { return psql("TABLE same ORDER BY 1") }, psql(answersOf(meant)+" ORDER BY 1"))
+}
+
+// A migration that keeps the values of a column may still change its rules.
+func TestUsesAreCheckedAfterMigration(t *testing.T) {
+	t.Parallel()
+	p, psql := newTypedPlace(t)
+	psql("CREATE TABLE words (id int PRIMARY KEY, word text); INSERT INTO words VALUES (1, 'a')")
+	script := typedScript + `CREATE TABLE words (id int PRIMARY KEY, word text)
+		WITH (connector = 'postgres', url = '@$DIR/url', fixed_keys);
+		INSERT INTO same ` + answersOf([]string{"count(DISTINCT word) FROM words"})
+	job, err := cluster.Start(t.Context(), p.flow(script), nil, cluster.Config{
+		State: p.dir + "/state", Logger: slog.New(slog.NewTextHandler(p, nil)),
+	})
+	p.must(err)
+	p.job = job
+	t.Cleanup(func() { job.Wait() })
+	p.await(func() string { return psql("SELECT answer FROM same") }, "1")
+
+	psql("ALTER TABLE words ALTER word TYPE citext; INSERT INTO words VALUES (2, 'A')")
+	p.await(func() string { return fmt.Sprint(strings.Contains(p.printed(), "ignores case")) }, "true")
 }
