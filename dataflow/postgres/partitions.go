@@ -11,9 +11,8 @@ import (
 // A partitionWatch is the state of the checks of partitioned tables in a session. The stream does not report that a
 // partition is attached, detached, dropped or truncated.
 type partitionWatch struct {
-	tables    []*binding
-	due       time.Time // of the next check
-	firstRows firstRows
+	tables []*binding
+	due    time.Time // of the next check
 }
 
 // partitionPause is the shortest time between two periodic checks. An idle reader has its turn once a second.
@@ -41,6 +40,12 @@ func (r *reader) checkPartitions() error {
 	w, began := &r.stream.partitions, time.Now()
 	var changed []*binding
 	for _, b := range w.tables {
+		if len(b.progress.FirstRows) > 0 {
+			r.at.Changed()
+		}
+		if b.progress.PassFirstRows(r.at.LSN) {
+			r.suspect(b, truncatedAtBirth)
+		}
 		now, err := catalog.Partitions(r.session.ctx, r.session.conn, b.table.OID)
 		if err != nil {
 			return err
@@ -66,7 +71,7 @@ func hasPartitions(s *position.Shape, all []catalog.Partition) bool {
 // Before the first change of a partition, the server describes its table and then the partition.
 //
 // Counted rows stay counted when their partition is dropped or truncated, so nothing is wrong with them.
-func (r *reader) checkOrigin(l *layout, kind byte) error {
+func (r *reader) checkOrigin(l *layout, kind byte, isFirst bool) error {
 	b, s := l.binding, r.stream
 	if b.table.Kind != 'p' || b.counts || b.skipsSnapshot || b.progress.From != 0 || b.progress.IsSuspect {
 		return nil
@@ -80,10 +85,7 @@ func (r *reader) checkOrigin(l *layout, kind byte) error {
 			return nil
 		}
 	}
-	if kind != 'I' || l.keyErr != nil {
-		return nil
-	}
-	isTruncated, err := s.partitions.firstRows.check(r.session, s, l)
+	isTruncated, err := r.followFirstRows(l, kind, isFirst)
 	if isTruncated {
 		r.suspect(b, truncatedAtBirth)
 	}

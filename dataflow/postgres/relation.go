@@ -124,7 +124,7 @@ func (r *reader) applyChange(kind byte, isFirst bool) error {
 	}
 
 	for _, l := range rel.layouts { // a request may fail, so it comes before the step's first record
-		if err := r.checkOrigin(l, kind); err != nil {
+		if err := r.checkOrigin(l, kind, isFirst); err != nil {
 			return err
 		}
 		if err := r.checkBeforeMark(l, kind); err != nil {

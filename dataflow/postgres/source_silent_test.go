@@ -62,9 +62,12 @@ func TestPartitionThatIsFilledAtBirthIsHarmless(t *testing.T) {
 	f := newFeedFlow(t, pgtest.New(t, feedParts))
 	feedTable[int, feedItem](f, "items")
 	f.startConsistent()
-	f.Exec(newPartition + "UPDATE items SET n = 1; ANALYZE more; INSERT INTO items VALUES (202, 0)")
+	f.stop()
+	f.Exec(newPartition + "ANALYZE more; INSERT INTO items VALUES (202, 0)")
+	f.Exec("DELETE FROM items WHERE id IN (200, 202); INSERT INTO items VALUES (202, 2)")
+	f.start()
 	f.awaitRows("items", "SELECT id, n FROM items")
-	f.Exec("DELETE FROM items WHERE id = 200; INSERT INTO items VALUES (200, 2)")
+	f.Exec("INSERT INTO items VALUES (200, 3)") // it commits after the source has looked for the first rows
 	f.awaitRows("items", "SELECT id, n FROM items")
 	if n := f.counter("suspect_tables"); n != 0 {
 		t.Errorf("the table is suspect: %s", f.troubles())

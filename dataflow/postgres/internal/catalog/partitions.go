@@ -41,10 +41,10 @@ func IsCreatedSince(ctx context.Context, conn *pgx.Conn, partition, xid uint32) 
 	return isNew, err
 }
 
-// EndOfWAL returns a position after all commits that the connection has seen.
+// EndOfWAL returns the position up to which the server has synced its WAL.
 func EndOfWAL(ctx context.Context, conn *pgx.Conn) (end position.LSN, err error) {
 	var text string
-	if err = conn.QueryRow(ctx, "SELECT pg_current_wal_insert_lsn()::text").Scan(&text); err == nil {
+	if err = conn.QueryRow(ctx, "SELECT pg_current_wal_flush_lsn()::text").Scan(&text); err == nil {
 		err = end.UnmarshalText([]byte(text))
 	}
 	return end, err

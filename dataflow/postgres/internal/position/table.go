@@ -30,6 +30,8 @@ type Table struct {
 
 	Gaps []LSN `json:"gaps,omitempty"` // where readers of changes must be told that some are lost
 
+	FirstRows []FirstRow `json:"first_rows,omitempty"` // of new partitions, until it is known that they have survived
+
 	// Round is not 0 until the rows that are gone have been deleted. Swept is the number of key groups that are done.
 	Round       uint32 `json:"round,omitempty"`
 	Swept       int    `json:"swept,omitempty"`

@@ -210,12 +210,12 @@ func TestUserDefinedCasts(t *testing.T) {
 	p, psql := newTypedPlace(t)
 	const functions = `
 		CREATE FUNCTION shout(l level) RETURNS text IMMUTABLE LANGUAGE sql AS $$ SELECT format('%s!', l) $$;
-		CREATE FUNCTION letters(s text) RETURNS int IMMUTABLE LANGUAGE sql AS $$ SELECT length(s) $$;
+		CREATE FUNCTION letters(s text) RETURNS int2 IMMUTABLE LANGUAGE sql AS $$ SELECT length(s)::int2 $$;
 		CREATE FUNCTION tag(l level) RETURNS text IMMUTABLE LANGUAGE sql AS $$ SELECT '#' || l $$;`
-	psql(functions + "CREATE CAST (level AS text) WITH FUNCTION shout; CREATE CAST (text AS int) WITH FUNCTION letters")
+	psql(functions + "CREATE CAST (level AS text) WITH FUNCTION shout; CREATE CAST (text AS int2) WITH FUNCTION letters")
 	script := enum + ";" + functions + strings.Replace(typedScript, "sev text", "sev level", 1)
 	for query, remedy := range map[string]string{
-		"sev::text FROM t": "shout", "tag(sev) FROM t": "shout", "CAST(trim(name) AS int) FROM t": "letters",
+		"sev::text FROM t": "shout", "tag(sev) FROM t": "shout", "CAST(trim(name) AS int2) FROM t": "letters",
 	} {
 		_, err := p.plan(script + "SELECT " + query)
 		p.refuses(err, "user-defined cast", "call its function "+remedy)
@@ -223,7 +223,7 @@ func TestUserDefinedCasts(t *testing.T) {
 
 	const row = " FROM t WHERE id = 1"
 	mended := []string{"shout(sev)" + row, "letters(trim(name))" + row, "id::text::bigint" + row}
-	meant := []string{"sev::text" + row, "CAST(trim(name) AS int)" + row, "id::text::bigint" + row}
+	meant := []string{"sev::text" + row, "CAST(trim(name) AS int2)" + row, "id::text::bigint" + row}
 	p.must(p.start(script + "INSERT INTO same " + answersOf(mended)))
 	p.await(func() string { return psql("TABLE same ORDER BY 1") }, psql(answersOf(meant)+" ORDER BY 1"))
 }
