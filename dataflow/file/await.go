@@ -4,13 +4,14 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // Start stores the site of an attempt.
 func (s *source) Start(ctx context.Context, site operator.Site) error {
-	s.awaited = awaited{site: site}
+	s.awaited, s.emptyRows = awaited{site: site}, &container.EmptyRowWarning{Log: site.Log}
 	if s.cfg.watch != nil {
 		s.cfg.watch.Start(site)
 	}

@@ -48,8 +48,8 @@ func ReadLines(
 // ReadCSV accepts files as spreadsheets save them. The header shows the separator of columns, see
 // [Delimiter]. Numbers may have groups of digits, see [Decimal]. An integer may have an exponent, as
 // in 3.3E+01; from twelve digits on, none may be left out. Rows without content are skipped, unless
-// all fields are strings or may be missing. For other dialects, see [LazyQuotes], [NoQuotes],
-// [Comment] and [SkipRepeatedHeaders].
+// all fields are strings or may be missing; then the log warns of the first one. For other dialects,
+// see [LazyQuotes], [NoQuotes], [Comment] and [SkipRepeatedHeaders].
 //
 // Times without a layout tag are in RFC 3339 or in another layout that has one meaning, such as
 // 2006-01-02 15:04 and 02.01.2006. The tag is a layout of package time, or one of unix, unixmilli,

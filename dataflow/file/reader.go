@@ -37,6 +37,10 @@ func (s *source) newReader(ctx context.Context, in *input, resumed bool) (*reade
 		Input: in.text, MaxLine: s.cfg.maxLine, Quoted: s.cfg.csv.MultiLine, Pos: in.at.Pos, Line: in.at.Line,
 		AllowNUL: s.cfg.compression == Plain, EndsInQuotes: s.cfg.quoteFinder(d), Ends: endsFor(d),
 	}
+	if r.CSV != nil {
+		warning := s.emptyRows // the next attempt has its own
+		r.CSV.OnEmptyRow = func() { warning.Report(r.Origin) }
+	}
 	if recoder, ok := d.(*recoder); ok {
 		r.Recode = recoder.recode
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/file/internal/follow"
 	"github.com/flyball-stream/flyball/dataflow/file/internal/split"
+	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/lines"
 	"github.com/flyball-stream/flyball/dataflow/internal/paths"
 	"github.com/flyball-stream/flyball/dataflow/internal/text"
@@ -28,6 +29,7 @@ type source struct {
 	stdin      *pump
 	watch      follow.Watch
 	awaited    awaited
+	emptyRows  *container.EmptyRowWarning                 // of the attempt
 	startCodec func(context.Context, operator.Site) error // may be nil
 	followed   func() *follow.Files                       // creates the Files at the first call, after the options were applied
 }

@@ -64,7 +64,8 @@ func csvFile(record reflect.Type, options []CSVOption) container.Handle {
 }
 
 // Lines returns the format of files with one record in each line, such as Lines(Text(), ".txt"). Their names end in
-// the extension. A record whose encoding would not stay one line is refused. With [CSV], empty rows are skipped.
+// the extension. A record whose encoding would not stay one line is refused. With [CSV], empty rows are treated
+// as in file.ReadCSV.
 func Lines[T any](f Format[T], extension string) File[T] {
 	return File[T](linesOf(codecOf(f, extension), csvOf(f)))
 }

@@ -60,12 +60,13 @@ func isUnreadable(err error) bool {
 
 // A reader reads one split.
 type reader struct {
-	source  *Source
-	site    operator.Site
-	input   input
-	decoder Decoder  // nil until the first read, and after an error
-	at      Position // behind the latest read
-	values  []string // of the source's partitions
+	source    *Source
+	site      operator.Site
+	emptyRows *EmptyRowWarning
+	input     input
+	decoder   Decoder  // nil until the first read, and after an error
+	at        Position // behind the latest read
+	values    []string // of the source's partitions
 }
 
 var _ operator.Reopener = (*reader)(nil)
@@ -77,7 +78,7 @@ func (s *Source) open(split operator.Split, offset []byte) (*reader, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := &reader{source: s, site: s.site, input: input{store: s.Store, file: p.File}}
+	r := &reader{source: s, site: s.site, emptyRows: s.emptyRows, input: input{store: s.Store, file: p.File}}
 	if offset == nil {
 		r.at = Position{Section: p.Section, End: p.End}
 	} else if json.Unmarshal(offset, &r.at) != nil || min(r.at.Row, r.at.Byte, int64(r.at.Section)) < 0 {
@@ -142,6 +143,9 @@ func (r *reader) start() (err error) {
 		r.values = append(r.values, value)
 	}
 	r.decoder, err = r.source.Format.Open(io.NewSectionReader(&r.input, 0, r.input.file.Size), r.at)
+	if finder, ok := r.decoder.(emptyRowFinder); ok {
+		finder.OnEmptyRow(func() { r.emptyRows.Report(r.Origin) })
+	}
 	return err
 }
 

@@ -72,6 +72,7 @@ type Source struct {
 	mu                  sync.Mutex
 	ctx                 context.Context // of the attempt
 	site                operator.Site
+	emptyRows           *EmptyRowWarning          // of the attempt
 	listed              map[File][]operator.Split // by the latest listing
 	splits              []operator.Split          // the same, in order
 	listBegan, listedAt time.Time                 // of the latest listing
@@ -182,7 +183,7 @@ func (s *Source) Buffers(subtasks int) (least, most int64) {
 // Start connects to the store.
 func (s *Source) Start(ctx context.Context, site operator.Site) error {
 	s.mu.Lock()
-	s.ctx, s.site = ctx, site
+	s.ctx, s.site, s.emptyRows = ctx, site, &EmptyRowWarning{Log: site.Log}
 	s.mu.Unlock()
 	s.Restored(nil)
 	if s.Format.Start != nil {

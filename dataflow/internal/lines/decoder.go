@@ -74,6 +74,24 @@ func (c *Codec) openLines(f *io.SectionReader, at container.Position) (container
 	return d, nil
 }
 
+// OnEmptyRow sets the function that Next calls for a record from an empty row of CSV.
+func (d *fileDecoder) OnEmptyRow(report func()) {
+	if d.CSV == nil {
+		return
+	}
+	d.CSV.OnEmptyRow = report
+	if rows, ok := d.Decoder.(*funcDecoder); ok { // its function has CSV decoders that belong to no file
+		decode := rows.decode
+		rows.decode = func(line []byte, record unsafe.Pointer) (bool, error) {
+			ok, err := decode(line, record)
+			if ok && err == nil && d.CSV.IsEmptyRow(line) {
+				report()
+			}
+			return ok, err
+		}
+	}
+}
+
 func (d *fileDecoder) Next(record unsafe.Pointer) error {
 	d.record, d.isFull, d.refused = record, false, nil
 	for !d.isFull {

@@ -28,7 +28,7 @@ func (d *CSVDecoder) DecodeBlock(block []byte, records unsafe.Pointer, room int)
 		columns, last, hasQuotes := cutRow(block, used, stops, comma)
 		next := int(stops[last]) + 1
 		line, record := text.TrimEnd(block[used:next]), unsafe.Add(records, uintptr(n)*size)
-		mayBeBlank := len(line) == 0 || line[0] <= ' ' || line[0] == comma
+		mayBeBlank := len(line) == 0 || line[0] <= ' ' || line[0] == comma || hasQuotes && d.IsEmptyRow(line)
 		if columns != len(d.cells) || mayBeBlank || d.screens && !d.passes(line) {
 			if !d.decodeOdd(line, record) {
 				break
@@ -70,6 +70,9 @@ func (d *CSVDecoder) passes(line []byte) bool {
 // decodeOdd decodes a line of a block that needs all of Decode, and reports whether it is a whole record.
 func (d *CSVDecoder) decodeOdd(line []byte, record unsafe.Pointer) bool {
 	if d.rows.multiLine && d.EndsInQuotes(line, false) { // with lazy quotes, Decode may take such a line
+		return false
+	}
+	if d.OnEmptyRow != nil && d.IsEmptyRow(line) { // only the caller knows the place of the line
 		return false
 	}
 	ok, err := d.Decode(line, record)

@@ -27,6 +27,10 @@ import (
 
 // A CSVDecoder decodes rows into structs.
 type CSVDecoder struct {
+	// OnEmptyRow, if not nil, is called by Decode for a record whose line is an empty row; see [CSVDecoder.IsEmptyRow].
+	// DecodeBlock stops before such a line.
+	OnEmptyRow func()
+
 	rows       Rows
 	record     reflect.Type
 	columns    []Column
@@ -96,6 +100,9 @@ func (d *CSVDecoder) Decode(line []byte, record unsafe.Pointer) (bool, error) {
 	ok, err := d.setColumns(line, record)
 	if ok && d.assemble != nil {
 		d.assemble(record)
+	}
+	if ok && d.OnEmptyRow != nil && d.IsEmptyRow(line) {
+		d.OnEmptyRow()
 	}
 	return ok, err
 }
