@@ -20,6 +20,10 @@ func (p *process) advance(clock *script, d time.Duration) (gone []string) {
 		p.list()
 		gone = append(gone, p.source.Forgotten()...)
 	}
+	for _, id := range gone {
+		delete(p.splits, id)
+	}
+	p.order = slices.DeleteFunc(p.order, func(id string) bool { return slices.Contains(gone, id) })
 	p.durable = slices.DeleteFunc(p.durable, func(c operator.Committed) bool {
 		return slices.Contains(gone, c.Split.ID)
 	})
@@ -82,7 +86,9 @@ func TestForgotten(t *testing.T) {
 		if c.back != nil {
 			c.back(dir)
 		}
-		if gone = append(gone, p.advance(clock, 40*time.Minute)...); len(gone) != c.gone {
+		gone = append(gone, p.advance(clock, 40*time.Minute)...)
+		p.checkpoint() // with the trace
+		if gone = append(gone, p.advance(clock, 2*time.Minute)...); len(gone) != c.gone {
 			t.Errorf("%s: %d positions are forgotten, want %d; notes: %q", name, len(gone), c.gone, p.notes)
 		}
 		p.out = nil
@@ -117,7 +123,7 @@ func TestForgottenAcrossRestarts(t *testing.T) {
 		p.readAll()
 	}
 
-	for run, want := range []string{"abc", "abc", "abc", "bc", "bc", "c", "c", "c"} {
+	for run, want := range []string{"abc", "abc", "abc", "abc", "bc", "c", "c", "c"} { // run 3 adds the trace
 		p.changeWhileDown(func() {
 			switch run {
 			case 1:
@@ -126,10 +132,7 @@ func TestForgottenAcrossRestarts(t *testing.T) {
 				move(t, filepath.Join(dir, "b.log"), away)
 			}
 		})
-		for _, id := range p.advance(clock, 18*time.Minute) {
-			delete(p.splits, id)
-			p.order = slices.DeleteFunc(p.order, func(other string) bool { return other == id })
-		}
+		p.advance(clock, 18*time.Minute)
 		got := ""
 		for _, c := range p.durable {
 			if name, _ := p.source.DescribeSplit(c.Split, nil); filepath.Ext(name) == ".log" {
@@ -140,7 +143,7 @@ func TestForgottenAcrossRestarts(t *testing.T) {
 			t.Errorf("after run %d the checkpoint has the files %s, want %s", run, got, want)
 		}
 	}
-	if len(p.durable) != 1 || len(p.out) != 3 {
-		t.Errorf("%d splits are left and %q were read, want one split and each line once", len(p.durable), p.out)
+	if len(p.durable) != 2 || len(p.out) != 3 {
+		t.Errorf("%d splits are left and %q were read, want c.log, the trace and each line once", len(p.durable), p.out)
 	}
 }

@@ -10,10 +10,8 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// CheckRewind returns an error if a file of the checkpoint is gone, has shrunk or has been rotated. A file may have
-// been rewritten, as when it gets a column.
-//
-// TODO: A followed file that has been gone for an hour goes unnoticed, because checkpoints have no trace of it.
+// CheckRewind returns an error if a file of the checkpoint is gone, has shrunk or has been rotated, or if the source has
+// forgotten one. A file may have been rewritten, as when it gets a column.
 func (s *source) CheckRewind(_ context.Context, positions []operator.Committed) error {
 	if s.path == standard {
 		return errors.New("standard input cannot be read again")
@@ -32,6 +30,9 @@ func (s *source) CheckRewind(_ context.Context, positions []operator.Committed) 
 		p, err := split.Parse(c.Split)
 		if err != nil {
 			return err
+		}
+		if p.IsTrace() {
+			return fmt.Errorf("file %q is gone or has been replaced, and so may be others", p.Path)
 		}
 		if p.CopyOf != "" {
 			continue

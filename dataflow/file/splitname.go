@@ -20,6 +20,9 @@ func (s *source) DescribeSplit(of operator.Split, offset []byte) (name, position
 	if p.IsNote() {
 		return "list of missing files", ""
 	}
+	if p.IsTrace() {
+		return "trace of forgotten files", ""
+	}
 	name = p.Path
 	if p.From > 0 {
 		name += " from " + roughSize(p.From)

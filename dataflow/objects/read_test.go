@@ -254,8 +254,11 @@ func TestForgetting(t *testing.T) {
 		}
 		var forgotten []string
 		for range 5 {
-			_, listErr := s.Splits(ctx)
+			listed, listErr := s.Splits(ctx)
 			forgotten, err = append(forgotten, pruner.Forgotten()...), errors.Join(err, listErr)
+			for _, split := range listed {
+				err = errors.Join(err, committer.Committed(ctx, 2, []operator.Committed{{Split: split, Done: true}}))
+			}
 		}
 		if err != nil || !slices.Equal(forgotten, []string{splits[0].ID}) {
 			t.Errorf("got %q, %v, want only %q", forgotten, err, splits[0].ID)

@@ -90,6 +90,13 @@ func (l *listing) IsClosed(name string) bool {
 	return inBucket && ok && date.Before(l.progress.Load().open())
 }
 
+// HasClosed implements [container.Window].
+func (l *listing) HasClosed(note []byte) bool {
+	var c calendar
+	hasObjects := func(c closing) bool { return !c.Newest.IsZero() }
+	return json.Unmarshal(note, &c) != nil || slices.ContainsFunc(c.Closed, hasObjects)
+}
+
 // A dated is an object with the start of its period.
 type dated struct {
 	entry

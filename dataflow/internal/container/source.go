@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -83,6 +84,7 @@ type Source struct {
 	listings            int                       // in this attempt
 	isConfirming        bool                      // see confirmAfter
 	notes               notes
+	hasTrace            bool // according to a durable checkpoint
 }
 
 var _ interface {
@@ -112,8 +114,9 @@ type Partition struct {
 // A doneSplit is read to its end, according to a durable checkpoint.
 type doneSplit struct {
 	file     File
-	missed   int // listings in a row that did not have the file
-	closedBy int // the number of the note that closes the file, or 0
+	missed   int  // listings in a row that did not have the file
+	isGone   bool // the latest listing has no version of the file
+	closedBy int  // the number of the note that closes the file, or 0
 }
 
 // A payload describes a split.
@@ -222,6 +225,7 @@ func (s *Source) Restored(positions []operator.Committed) {
 	defer s.mu.Unlock()
 	s.listed, s.splits, s.listedAt, s.done = map[File][]operator.Split{}, nil, time.Time{}, map[string]*doneSplit{}
 	s.listBegan, s.isPartial, s.listings, s.isConfirming = time.Time{}, false, 0, false
+	s.hasTrace = false
 	s.restoreNotes(positions)
 	for _, c := range positions {
 		if p, err := parsePayload(c.Split); err == nil && p.Note == nil {
@@ -241,6 +245,7 @@ func (s *Source) Committed(_ context.Context, _ uint64, positions []operator.Com
 
 func (s *Source) noteDone(positions []operator.Committed) {
 	for _, c := range positions {
+		s.hasTrace = s.hasTrace || c.Split.ID == traceID
 		if !c.Done || !s.Grows() || s.done[c.Split.ID] != nil {
 			continue
 		}
@@ -270,7 +275,7 @@ func (s *Source) Forgotten() (ids []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id, d := range s.done {
-		if d.missed >= forgetAfter || 0 < d.closedBy && d.closedBy <= s.notes.durable {
+		if d.missed >= forgetAfter && (s.hasTrace || !d.isGone) || 0 < d.closedBy && d.closedBy <= s.notes.durable {
 			ids = append(ids, id)
 			delete(s.done, id)
 		}
@@ -314,8 +319,7 @@ func (s *Source) Splits(ctx context.Context) ([]operator.Split, error) {
 		}
 		splits = append(splits, listed[f]...)
 	}
-	s.noteListing(listed, splits, began, l.IsPartial)
-	return splits, nil
+	return s.noteListing(listed, splits, began, l.IsPartial), nil
 }
 
 func (s *Source) errEmpty() error {
@@ -372,9 +376,10 @@ func (s *Source) warnOfHidden(hidden map[string]string) {
 	s.hidden = hidden
 }
 
+// noteListing stores a listing. It returns its splits, with the trace if that is needed.
 func (s *Source) noteListing(
 	listed map[File][]operator.Split, splits []operator.Split, began time.Time, isPartial bool,
-) {
+) []operator.Split {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.splits, s.listedAt, s.isPartial = splits, time.Now(), isPartial
@@ -383,7 +388,7 @@ func (s *Source) noteListing(
 	}
 	if s.window() != nil { // a file that the listing lacks may be in the next, so only notes let go of files
 		maps.Copy(s.listed, listed)
-		return
+		return s.splits
 	}
 	s.listed, s.listings, s.isConfirming = listed, s.listings+1, false
 	for _, d := range s.done {
@@ -394,6 +399,21 @@ func (s *Source) noteListing(
 			s.isConfirming = true
 		}
 	}
+	if name := s.markGone(); name != "" && !s.hasTrace {
+		s.splits = append(s.splits, traceOf(name))
+	}
+	return s.splits
+}
+
+// markGone sets isGone in the splits that are due to be forgotten. It returns the name of a file that is gone, or "".
+func (s *Source) markGone() (name string) {
+	isListed := sync.OnceValue(func() map[string]bool { return namesOf(slices.Collect(maps.Keys(s.listed))) })
+	for _, d := range s.done {
+		if d.isGone = d.missed >= forgetAfter && !isListed()[d.file.Name]; d.isGone {
+			name = max(name, d.file.Name)
+		}
+	}
+	return name
 }
 
 // splitsOf returns the splits of a new file. A file that cannot be read is one split, whose reader reports it.

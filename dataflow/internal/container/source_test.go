@@ -31,10 +31,14 @@ func TestShortAttemptForgets(t *testing.T) {
 			s.Restored([]operator.Committed{{Split: read.split(), Done: true}})
 			var got []string
 			for range 30 {
-				if _, err := s.Splits(t.Context()); err != nil {
+				splits, err := s.Splits(t.Context())
+				if err != nil {
 					t.Fatal(err)
 				}
 				got = append(got, s.Forgotten()...)
+				for _, trace := range splits[1:] {
+					_ = s.Committed(t.Context(), 1, []operator.Committed{{Split: trace}}) // it returns no error
+				}
 				time.Sleep(time.Minute)
 			}
 			if !slices.Equal(got, want) || store.listings != 1+2*len(want) {

@@ -26,6 +26,8 @@ type Window interface {
 	Note() []byte
 	// IsClosed reports whether the present note closes a file.
 	IsClosed(name string) bool
+	// HasClosed reports whether a note, on any subject, may have closed a file.
+	HasClosed(note []byte) bool
 }
 
 // A note is a note of a [Window] in the payload of a split. Notes on other subjects than the present one stay for good.

@@ -154,7 +154,11 @@ func TestFilesComeAndGo(t *testing.T) {
 		}
 
 		forgotten := 0
-		for _, notes := range []int{1, 0, 0, 0} {
+		added := []int{1, 0, 0, 0} // the note
+		if round == 0 {
+			added = []int{1, 0, 1, 0, 0} // and the trace
+		}
+		for _, notes := range added {
 			s.clock = s.clock.Add(forgetAfter / 2)
 			for _, note := range splitsOf(t, f, 1+notes)[1:] {
 				f.Committed([]operator.Committed{{Split: note, Done: true}})

@@ -36,7 +36,11 @@ func (f *Files) forget(now time.Time) {
 	f.searchedAt = now
 
 	missing := f.withoutNeeded(f.missingForLong(now))
-	f.round.splits = append(f.round.splits, f.registry.addNote()...)
+	trace, mayForget := f.registry.mayForget(missing)
+	if !mayForget {
+		missing = nil
+	}
+	f.round.splits = append(append(f.round.splits, trace...), f.registry.addNote()...)
 	f.forgotten = append(f.forgotten, f.registry.removeNotes()...)
 	for _, e := range missing {
 		f.forgotten = append(f.forgotten, e.id)

@@ -32,6 +32,7 @@ type registry struct {
 	// versions.
 	withoutTime map[inodeAndRecord]string
 	notes       notes
+	trace       traceState
 	reports     operator.Unlisted
 	listing     int  // number of the latest listing
 	restored    bool // there are pieces from a checkpoint, whose files may have changed since
@@ -71,12 +72,17 @@ func (r *registry) reset(positions []operator.Committed) {
 	r.byRecord, r.byPath = map[uint64][]*entry{}, map[string][]*entry{}
 	r.withoutTime = map[inodeAndRecord]string{}
 	r.notes, r.reports, r.listing = notes{byID: map[string]*note{}}, nil, 0
+	r.trace = noTrace
 	r.scarce.Store(false)
 	r.restored = len(positions) > 0
 	for _, p := range positions {
 		piece, err := split.Parse(p.Split)
 		if err != nil || !piece.IsFollowed() {
 			continue // opening the split returns the error
+		}
+		if piece.IsTrace() {
+			r.trace = traceDurable
+			continue
 		}
 		if piece.IsNote() {
 			r.notes.add(p.Split.ID, piece, p.Done)
@@ -109,6 +115,8 @@ func (r *registry) setCommitted(positions []operator.Committed) {
 			e.setCommitted(p)
 		} else if n := r.notes.byID[p.Split.ID]; n != nil {
 			n.isDurable = p.Done
+		} else if p.Split.ID == traceID {
+			r.trace = traceDurable
 		}
 	}
 }

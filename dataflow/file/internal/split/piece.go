@@ -51,6 +51,12 @@ type Piece struct {
 // CopyOfNothing is the CopyOf of a note.
 const CopyOfNothing = "nothing"
 
+// CopyOfForgotten is the CopyOf of a trace.
+const CopyOfForgotten = "forgotten"
+
+// IsTrace reports whether the piece says that the file at its path has been forgotten, and perhaps others.
+func (p Piece) IsTrace() bool { return p.CopyOf == CopyOfForgotten }
+
 // IsNote reports whether the piece is a note on missing files.
 func (p Piece) IsNote() bool { return p.CopyOf == CopyOfNothing }
 
