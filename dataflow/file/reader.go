@@ -148,6 +148,7 @@ func (r *reader) atEnd() error {
 	}
 	r.restarts = false
 	r.Restart()
+	r.input.at = split.Position{} // its hashes are of the old text, whose end may be that of the new one, too
 	return nil
 }
 

@@ -193,11 +193,15 @@ func (f *Files) listFile(ctx context.Context, path string, info os.FileInfo, now
 	if p.FirstRecord == 0 {
 		id = ""
 	}
+	var errs operator.Unlisted
+	if e := f.registry.entry(id); e.readToEnd && e.piece.CopyOf == "" {
+		id, errs = f.listSuccessor(p, e)
+	}
 	f.setBase(path, id, now)
 	if id == "" {
 		return nil
 	}
-	return f.listPiece(ctx, p, id, now, "")
+	return append(errs, f.listPiece(ctx, p, id, now, "")...)
 }
 
 // listPiece lists a piece, unless its file may become a copy of another one. basePath is the path from
@@ -214,7 +218,7 @@ func (f *Files) listPiece(
 		} else if wait {
 			return nil
 		}
-		p.DirInode = f.registry.dirs.of(p.Path).inode()
+		p.DirInode, p.Round = f.registry.dirs.of(p.Path).inode(), f.registry.nextRound(p)
 		if listed, err = f.registry.add(id, p, f.inspected[p.Path].prefixes); err != nil {
 			return operator.Unlisted{err}
 		}

@@ -31,6 +31,7 @@ type registry struct {
 	// withoutTime has the IDs of pieces without a time of creation, as in checkpoints of earlier
 	// versions.
 	withoutTime map[inodeAndRecord]string
+	successors  map[string]*entry // the latest one, by the ID that its file has
 	notes       notes
 	trace       traceState
 	reports     operator.Unlisted
@@ -70,7 +71,7 @@ func (r *registry) reset(positions []operator.Committed) {
 
 	r.pieces, r.copies = map[string]*entry{}, map[string]string{}
 	r.byRecord, r.byPath = map[uint64][]*entry{}, map[string][]*entry{}
-	r.withoutTime = map[inodeAndRecord]string{}
+	r.withoutTime, r.successors = map[inodeAndRecord]string{}, map[string]*entry{}
 	r.notes, r.reports, r.listing = notes{byID: map[string]*note{}}, nil, 0
 	r.trace = noTrace
 	r.scarce.Store(false)
@@ -126,6 +127,9 @@ func (r *registry) idOf(p split.Piece) (id string, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	id = p.ID()
+	if e := r.successors[id]; e != nil {
+		return e.id, true
+	}
 	if r.pieces[id] != nil {
 		return id, true
 	}
@@ -155,6 +159,7 @@ func (r *registry) add(id string, p split.Piece, prefixes prefixHashes) (operato
 // insert adds an entry to all indexes. The caller must hold r.mu.
 func (r *registry) insert(e *entry) {
 	r.pieces[e.id] = e
+	r.noteSuccessor(e)
 	if e.piece.CopyOf != "" {
 		r.copies[e.id] = e.piece.CopyOf
 	} else {
@@ -188,6 +193,9 @@ func (r *registry) remove(pieces []entry) {
 		e := r.pieces[p.id]
 		delete(r.pieces, p.id)
 		delete(r.withoutTime, inodeAndRecord{e.piece.Inode, e.piece.FirstRecord})
+		if r.successors[e.piece.ID()] == e {
+			delete(r.successors, e.piece.ID())
+		}
 		removeFrom(r.byRecord, e.piece.FirstRecord, e)
 		for _, path := range e.indexPaths() {
 			removeFrom(r.byPath, path, e)

@@ -459,6 +459,9 @@ func (t *Tail) FromStart() (text.Input, error) {
 // Describe adds to a position by which text a later run finds it again. last has the bytes before
 // the position, or is nil if the position has not changed.
 func (t *Tail) Describe(p *split.Position, last []byte) {
+	if t.restarts && p.Pos == 0 {
+		return // the size and the sample are still those of the old text
+	}
 	p.Size = max(p.Pos, t.size)
 	if n := min(p.Pos, split.SampleBytes); int64(len(t.head)) >= n {
 		p.Head = xxhash.Sum64(t.head[:n])

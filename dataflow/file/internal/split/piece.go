@@ -43,6 +43,8 @@ type Piece struct {
 
 	// DirInode is the inode of the directory in which a followed file was found; 0 if unknown.
 	DirInode uint64 `json:"Dir,omitempty"`
+	// Round counts the earlier pieces of a followed file, which has been written over.
+	Round int `json:",omitempty"`
 	// Missing belongs to a piece that is a note and no file. It has the IDs of other pieces, by the time since which
 	// their files have been missing, in seconds since 1970.
 	Missing map[int64][]string `json:",omitempty"`
