@@ -53,7 +53,12 @@ func jsonInput(g *dataflow.Graph, name string, record reflect.Type) func(*config
 }
 
 func warnOfJSON(g *dataflow.Graph, name string, record reflect.Type) {
-	for _, text := range plaintext.JSONWarnings(record) {
+	warn(g, name, plaintext.JSONWarnings(record))
+}
+
+// warn adds the warnings of a step to a graph.
+func warn(g *dataflow.Graph, name string, warnings []string) {
+	for _, text := range warnings {
 		if g != nil { // the step reports that
 			g.Warn(name, text)
 		}

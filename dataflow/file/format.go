@@ -65,6 +65,7 @@ func WriteFormat[T any](s dataflow.Stream[T], name, path string, f format.File[T
 	sink, opts := newFormatSink(name, s.Graph().Path(path), container.Handle(f), reflect.TypeFor[T](), opts)
 	write(s, name, sink, opts)
 	sink.warnOfHiding(s.Graph())
+	warn(s.Graph(), name, sink.format.WriteWarnings)
 }
 
 // Partition makes [WriteFormat] write a directory for each partition below its path, as [WriteJSONTo] does. Each

@@ -143,6 +143,7 @@ func csvInput(g *dataflow.Graph, name string, record reflect.Type) func(*config)
 	if err != nil {
 		g.Fail(name, err)
 	}
+	warn(g, name, plaintext.CSVWarnings(record))
 	return newCSV(record, columns)
 }
 

@@ -142,6 +142,7 @@ func (s *sink) setPartition(name, dir string, partition func(v any) string) {
 // [dataflow.OnRefused]. For files that are opened in spreadsheets, use [EscapeFormulas]. The package
 // comment describes how files appear.
 func WriteCSV[T any](s dataflow.Stream[T], name, path string, opts ...WriteOption) {
+	warn(s.Graph(), name, plaintext.CSVWarnings(reflect.TypeFor[T]()))
 	write(s, name, newCSVSink(name, s.Graph().Path(path), reflect.TypeFor[T]()), opts)
 }
 

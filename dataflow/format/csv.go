@@ -3,12 +3,14 @@ package format
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"reflect"
 	"sync"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/plaintext"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // CSV returns the format of single CSV rows without a header. The columns are the fields of the
@@ -68,6 +70,16 @@ func csvOf(format any) (rows *csvFormat) {
 
 func (f *csvFormat) newDecoder() *plaintext.CSVDecoder {
 	return plaintext.NewCSVDecoder(f.record, f.columns, f.rows)
+}
+
+// Start warns of values in the records that have no column.
+func (f *csvFormat) Start(_ context.Context, site operator.Site) error {
+	for _, text := range plaintext.CSVWarnings(f.record) {
+		if site.Log != nil {
+			site.Log.Warn(text)
+		}
+	}
+	return nil
 }
 
 func (f *csvFormat) CheckAppend() error { return f.encodeErr }

@@ -47,7 +47,7 @@ func csvFile(record reflect.Type, options []CSVOption) container.Handle {
 	rows := f.rows
 	rows.NoHeader, rows.Comma = false, f.delimiter
 	c := lines.Codec{
-		Extension: ".csv", CannotWrite: f.encodeErr, CannotRead: f.decodeErr,
+		Extension: ".csv", CannotWrite: f.encodeErr, CannotRead: f.decodeErr, Start: f.Start,
 		Append: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
 			return f.append(dst, reflect.NewAt(record, p).Interface())
 		},

@@ -39,6 +39,9 @@ func Write[T any](s dataflow.Stream[T], name string, to Bucket, f format.File[T]
 		s.Graph().Fail(name, err)
 	}
 	sink.warnOfHiding(s.Graph())
+	for _, text := range sink.format.WriteWarnings {
+		s.Graph().Warn(name, text)
+	}
 }
 
 // recordOptions are the options of a sink of records.

@@ -79,7 +79,7 @@ func newFormat(record reflect.Type, opts []Option) *container.Format {
 
 	read, err := shapeOf(record, unmarshalerType)
 	if f.CannotRead = errors.Join(invalid, err); f.CannotRead == nil {
-		f.ReadBytes = int64(read.leaves()) * columnReadBytes
+		f.ReadBytes, f.ReadWarnings = int64(read.leaves())*columnReadBytes, read.warnings
 		f.Open = func(in *io.SectionReader, at container.Position) (container.Decoder, error) {
 			return read.open(in, at, o.zone)
 		}
@@ -89,7 +89,7 @@ func newFormat(record reflect.Type, opts []Option) *container.Format {
 		var e *encoder
 		e, f.CannotWrite = newEncoder(written, codecs[o.compression])
 		f.NewBuffer = func() container.Buffer { return e.newBuffer(e.fields) }
-		f.Join, f.WriteBytes = e.join, writeBytes
+		f.Join, f.WriteBytes, f.WriteWarnings = e.join, writeBytes, written.warnings
 		f.Cutter = cutter{codecs[o.compression]}
 		for _, field := range written.fields {
 			f.Columns = append(f.Columns, field.name)

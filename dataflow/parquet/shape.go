@@ -19,9 +19,10 @@ type shape struct {
 	typ       reflect.Type
 	path      string // of the field, for errors
 	flags     flags
-	fields    []field // of a struct
-	key, elem *shape  // of a map; elem also of a slice, a pointer and a sql.Null type
-	hasText   bool    // the type has a text form
+	fields    []field  // of a struct
+	key, elem *shape   // of a map; elem also of a slice, a pointer and a sql.Null type
+	hasText   bool     // the type has a text form
+	warnings  []string // of a record
 }
 
 type kind int
@@ -57,6 +58,7 @@ func shapeOf(record, textForm reflect.Type) (*shape, error) {
 	w := shapeWalk{textForm: textForm}
 	s := &shape{kind: structKind, typ: record, path: record.Name()}
 	w.fillStruct(s)
+	s.warnings = w.warnings
 	return s, errors.Join(w.errs...)
 }
 
@@ -65,6 +67,7 @@ type shapeWalk struct {
 	textForm reflect.Type
 	within   []reflect.Type
 	errs     []error
+	warnings []string
 }
 
 func (w *shapeWalk) refuse(path, text string, args ...any) {
@@ -137,21 +140,26 @@ func (w *shapeWalk) addFields(s *shape) {
 	isWhole := func(f reflect.StructField) bool {
 		return fields.IsNull(f.Type) || reflect.PointerTo(f.Type).Implements(w.textForm)
 	}
+	var kept []fields.Field
 	for _, f := range fields.Of(s.typ, "parquet", isWhole) {
 		switch path := strings.TrimPrefix(s.path+"."+f.Path, "."); {
 		case f.Err != nil:
 			w.refuse(path, "%v", f.Err)
 		case f.IsEmbeddedPointer():
 			w.refuse(path, `it is an embedded pointer; name its column in a tag, or tag it parquet:"-"`)
-		case !f.IsExported() && f.Spec == "":
-			// TODO: warn that this embedded value has no column. To give it one would change the files of flows.
-		default:
+		case f.IsExported() || f.Spec != "":
+			kept = append(kept, f)
 			name, flags, err := parseTag(f.Spec)
 			if err != nil {
 				w.refuse(path, "%v", err)
 			}
 			flags.optional = flags.optional || s.flags.optional
 			s.fields = append(s.fields, field{cmp.Or(name, f.Name), f.Offset, w.shape(f.Type, path, flags)})
+		}
+	}
+	for _, text := range fields.Omitted(s.typ, "parquet", kept) {
+		if !slices.Contains(w.warnings, text) { // a type may be that of several fields
+			w.warnings = append(w.warnings, text)
 		}
 	}
 }

@@ -30,9 +30,10 @@ type Format struct {
 	// Checker, if not nil, takes part in the checks of a start.
 	Checker operator.Checker
 
-	CannotWrite error    // why no record can be written, or nil
-	Columns     []string // of written files, as far as the type shows their names
-	NewBuffer   func() Buffer
+	CannotWrite   error    // why no record can be written, or nil
+	WriteWarnings []string // about the type of the records, for the graph
+	Columns       []string // of written files, as far as the type shows their names
+	NewBuffer     func() Buffer
 	// Join writes the records of one or more pieces, in order. The result is a file, and also a piece. The pieces
 	// have the same type of records, which may be that of an earlier version of the flow.
 	Join func(w io.Writer, pieces []*io.SectionReader) error
@@ -44,7 +45,8 @@ type Format struct {
 	// WriteBytes is the memory that writing or joining a piece needs besides the records.
 	WriteBytes int64
 
-	CannotRead error // why no record can be read, or nil
+	CannotRead   error    // why no record can be read, or nil
+	ReadWarnings []string // as WriteWarnings
 	// Open returns a decoder that starts at a position.
 	Open func(f *io.SectionReader, at Position) (Decoder, error)
 	// Sections returns the number of parts of a file that can be read independently. It is nil if files have none.

@@ -16,6 +16,9 @@ func Read[T any](g *dataflow.Graph, name string, s *Source, opts []dataflow.Read
 	if s.Format.CannotRead != nil {
 		g.Fail(name, s.Format.CannotRead)
 	}
+	for _, text := range s.Format.ReadWarnings {
+		g.Warn(name, text)
+	}
 	return stream
 }
 

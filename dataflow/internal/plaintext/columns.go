@@ -46,6 +46,16 @@ func ColumnsToRead(t reflect.Type) ([]Column, error) { return columnsOf(t, unmar
 // ColumnsToWrite returns the columns of t for encoding, or an error if t is not supported.
 func ColumnsToWrite(t reflect.Type) ([]Column, error) { return columnsOf(t, marshalerType) }
 
+// CSVWarnings returns a warning for each value in t that has no column, although that can hardly be meant. They are the
+// same for decoding and encoding.
+func CSVWarnings(t reflect.Type) []string {
+	w := columnWalk{textForm: marshalerType}
+	if t.Kind() == reflect.Struct {
+		w.addFields(t, prefix{})
+	}
+	return slices.Compact(slices.Sorted(slices.Values(w.warnings)))
+}
+
 // columnsOf returns the columns of a struct type: its exported fields, and the fields of structs in
 // it as outer.inner. A type that implements the interface textForm is one column.
 func columnsOf(t, textForm reflect.Type) ([]Column, error) {
@@ -66,6 +76,7 @@ type columnWalk struct {
 	textForm reflect.Type // encoding.TextMarshaler or TextUnmarshaler
 	columns  []Column
 	errs     []error
+	warnings []string
 }
 
 // A prefix is what the columns of an inner struct have in common.
@@ -84,7 +95,9 @@ func (w *columnWalk) refuse(path string, err error) {
 }
 
 func (w *columnWalk) addFields(t reflect.Type, outer prefix) {
-	for _, f := range fields.Of(t, "csv", w.isWhole) {
+	all := fields.Of(t, "csv", w.isWhole)
+	w.warnings = append(w.warnings, fields.Omitted(t, "csv", all)...)
+	for _, f := range all {
 		name, flag := parseTag(f.Spec)
 		if name == "-" {
 			continue
