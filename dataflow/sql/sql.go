@@ -95,5 +95,20 @@ func (s *Stage) try(f func()) {
 	if err.At.Script != nil {
 		b.At(err.At.Position())
 	}
-	s.g.Fail("", fmt.Errorf("%w%s", err.Err, excerpt))
+	s.g.Fail("", withInferences(fmt.Errorf("%w%s", err.Err, excerpt), s.catalog.Inferences(err)))
+}
+
+// maxInferences limits the inferred columns that an error explains.
+const maxInferences = 4
+
+// withInferences adds the reasons for some inferred types to an error.
+func withInferences(err error, all []*connector.Inference) error {
+	if len(all) == 0 {
+		return err
+	}
+	for _, inference := range all[:min(len(all), maxInferences)] {
+		err = fmt.Errorf("%w\n%w", err, inference.Explain())
+	}
+	return fmt.Errorf("%w\nif an inferred type is wrong, correct the cell, or declare the columns that plan -expand "+
+		"shows with another type", err)
 }

@@ -41,3 +41,24 @@ func TestRowsBehindSample(t *testing.T) {
 	u.write("job.sql", strings.Replace(script, "()", "(n text, day date, wall timestamp)", 1))
 	u.start("run job.sql -state state -interval 100ms").awaitRows("c", "007", "1")
 }
+
+// TestMisfitShowsBothCells has a cell behind the sample that does not fit the cells in it.
+func TestMisfitShowsBothCells(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	u.write("t.csv", "n\n"+strings.Repeat("7\n", 110_000)+"about 8\n")
+	u.write("t.jsonl", "\n"+strings.Repeat(`{"n":7}`+"\n", 110_000)+`{"n":"about 8"}`+"\n")
+	for _, file := range []string{"t.csv", "t.jsonl"} {
+		u.run(1, `run -c "SELECT sum(n) FROM '`+file+`'"`, "line 110002", "about 8", `from "7" (`+file+", line 2)")
+	}
+}
+
+func TestEmptyRowsGetWarning(t *testing.T) {
+	t.Parallel()
+	u := newUser(t)
+	u.write("t.csv", "city,n\nRome,1\n,\n\"\",\"\"\n")
+	out := u.run(0, `run -c "SELECT count(*) AS n FROM 't.csv'"`, "n=3", "file=t.csv line=3")
+	if strings.Count(out, "an empty row") != 1 {
+		t.Errorf("want one warning in\n%s", out)
+	}
+}

@@ -13,6 +13,7 @@
 package main
 
 import (
+	"context"
 	"os"
 	_ "time/tzdata" // for SET timezone on machines without zones
 
@@ -28,6 +29,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/objects"
 	"github.com/flyball-stream/flyball/dataflow/postgres"
 	"github.com/flyball-stream/flyball/dataflow/sql"
+	"github.com/flyball-stream/flyball/dataflow/sql/connector"
 )
 
 func main() {
@@ -36,15 +38,20 @@ func main() {
 		Blobs:    map[string]blob.Opener{"s3": objects.Blobs, "postgres": postgres.Blobs},
 		Commands: transactions.Commands(),
 	}
+	inferences := connector.Inferences{} // a command expands its script before it builds any graph
 	cluster.MainWith(command.WithLanguage(o, command.Language{
 		Name:  "sql", // stored in each state directory
 		Usage: "run SQL on files, Kafka, PostgreSQL, object stores and HTTP, exactly once",
 		Read:  readScript,
-		Build: func(g *dataflow.Graph, file, text string) { sql.Run(g, file, text, connect.All(os.Stdout)) },
+		Build: func(g *dataflow.Graph, file, text string) {
+			sql.Run(g, file, text, connect.WithInferences(connect.All(os.Stdout), inferences))
+		},
 
 		Drivers:        []command.Driver{keep.Driver()},
 		NeedsExpansion: imports.IsNeeded,
-		Expand:         imports.Expand,
-		WithQuery:      imports.WithQuery,
+		Expand: func(ctx context.Context, file, text string) (string, error) {
+			return imports.Expand(ctx, file, text, inferences)
+		},
+		WithQuery: imports.WithQuery,
 	}))
 }

@@ -14,7 +14,7 @@ import (
 // It stops before the first line that is not a whole record, and may have set fields of the next record then. So its
 // caller handles errors, skipped lines and rows of several lines, with Decode.
 func (d *CSVDecoder) DecodeBlock(block []byte, records unsafe.Pointer, room int) (n, used int) {
-	if d.rows.comma >= utf8.RuneSelf || d.rows.trimSpaces {
+	if d.rows.comma >= utf8.RuneSelf || d.rows.trimSpaces || d.IsLineByLine {
 		return 0, 0
 	}
 	comma, quote := byte(d.rows.comma), byte('"')

@@ -30,6 +30,8 @@ type CSVDecoder struct {
 	// OnEmptyRow, if not nil, is called by Decode for a record whose line is an empty row; see [CSVDecoder.IsEmptyRow].
 	// DecodeBlock stops before such a line.
 	OnEmptyRow func()
+	// IsLineByLine says that DecodeBlock takes no line, so the reader is at the line whose record is being assembled.
+	IsLineByLine bool
 
 	rows       Rows
 	record     reflect.Type

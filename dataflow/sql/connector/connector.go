@@ -94,6 +94,8 @@ type Column struct {
 	NotNull bool
 	// IsUnused says that no query reads the column, so a source may give NULL for it.
 	IsUnused bool
+	// Inference is nil unless this process has inferred the type.
+	Inference *Inference
 }
 
 // KeyOf returns the key of a row.

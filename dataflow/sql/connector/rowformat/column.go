@@ -87,6 +87,10 @@ func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // blame names the column in an error, which may quote its value.
 func (c *column) blame(err error) error {
+	if c.Inference != nil {
+		return operator.Errorf("column %q: %s; %w, so declare the columns that plan -expand shows, with a wider type "+
+			"for this one", c.Name, operator.Private(err.Error()), c.Inference.Explain())
+	}
 	if c.isInferred {
 		return operator.Errorf("column %q: %s; its type was inferred from other rows, so declare the columns that "+
 			"plan -expand shows, with a wider type for this one", c.Name, operator.Private(err.Error()))

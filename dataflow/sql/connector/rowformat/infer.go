@@ -18,13 +18,18 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/internal/container"
 	"github.com/flyball-stream/flyball/dataflow/internal/lines"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/sql/connector"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr/builtin"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
 // A Sample is the size of a sample: the maximum number of files, and the approximate number of rows.
-type Sample struct{ Files, Rows int }
+type Sample struct {
+	Files, Rows int
+	// Begin, if not nil, is called for each file, with the function that returns the place of its latest line.
+	Begin func(origin func() operator.Origin)
+}
 
 // A LineSampler passes a sample of a table's files to a decoder, one file after the other.
 type LineSampler func(Lines[connector.Row], Sample) error
@@ -37,22 +42,45 @@ const (
 	maxName    = 63 // bytes
 )
 
+// maxCell is the number of characters of a cell that an inference keeps.
+const maxCell = 60
+
 // A guess has the narrowest types that hold all values of a sample.
 type guess struct {
-	names []string
-	types map[string]row.Type
+	names  []string
+	types  map[string]row.Type
+	cells  map[string][2]*connector.Cell // the last two that have changed the type, the later one first
+	origin func() operator.Origin        // of the latest line; nil for files that have types
 }
 
-// add notes a value of a column. The kind of a missing value is Null.
-func (g *guess) add(name string, t row.Type) {
+func newGuess() *guess {
+	return &guess{types: map[string]row.Type{}, cells: map[string][2]*connector.Cell{}}
+}
+
+// add notes the type of a column's value, which is Null for a missing one. It reports whether the guess has changed.
+func (g *guess) add(name string, t row.Type) bool {
 	old, ok := g.types[name]
 	if !ok {
 		g.names = append(g.names, name)
 	}
-	g.types[name] = widerType(old, t)
+	t = widerType(old, t)
+	g.types[name] = t
+	return t != old
 }
 
-func newGuess() *guess { return &guess{types: map[string]row.Type{}} }
+// noteCell records that a value in the latest line has changed the type of its column.
+func (g *guess) noteCell(name string, text []byte) {
+	at := g.origin()
+	cell := &connector.Cell{Text: fmt.Sprintf("%.*s", maxCell, text), File: at.Place, Line: at.Line}
+	g.cells[name] = [2]*connector.Cell{cell, g.cells[name][0]}
+}
+
+// sample returns the sample of lines for noteCell.
+func (g *guess) sample() Sample {
+	s := typeSample
+	s.Begin = func(origin func() operator.Origin) { g.origin = origin }
+	return s
+}
 
 // widerType returns a type that holds the values of two types without a loss.
 func widerType(a, b row.Type) row.Type {
@@ -88,6 +116,9 @@ func (g *guess) columns() (all []connector.Column, err error) {
 		isTwin := func(other string) bool { return other != name && strings.EqualFold(other, name) }
 		if asciiWord.MatchString(name) && !slices.ContainsFunc(g.names, isTwin) {
 			c.Name = strings.ToLower(name)
+		}
+		if cells := g.cells[name]; g.origin != nil {
+			c.Inference = &connector.Inference{Column: c.Name, Type: c.Type, Decisive: cells[0], Earlier: cells[1]}
 		}
 		all = append(all, c)
 	}
@@ -174,19 +205,27 @@ func InferJSON(sample LineSampler) ([]connector.Column, error) {
 			if err != nil || d.Decode(&value) != nil {
 				return
 			}
-			if name, _ := key.(string); name != "" {
-				g.add(name, row.Type{Kind: kindOfJSON(value)})
+			if name, _ := key.(string); name != "" && g.add(name, row.Type{Kind: kindOfJSON(value)}) {
+				g.noteCell(name, textOfJSON(value))
 			}
 		}
 	}}
 	codec := lines.Codec{Extension: ".jsonl", NewDecoder: func() lines.Decoder { return w }}
-	if err := sample(Lines[row.Row]{codec}, typeSample); err != nil {
+	if err := sample(Lines[row.Row]{codec}, g.sample()); err != nil {
 		return nil, err
 	}
 	if g.names == nil {
 		return nil, errors.New("no line is an object with members; write one object in each line")
 	}
 	return g.columns()
+}
+
+// textOfJSON returns a value without the quotes of a string, unless only they tell it from a number or a boolean.
+func textOfJSON(value []byte) []byte {
+	if value[0] != '"' || json.Valid(value[1:len(value)-1]) {
+		return value
+	}
+	return value[1 : len(value)-1]
 }
 
 func kindOfJSON(value []byte) row.Kind {

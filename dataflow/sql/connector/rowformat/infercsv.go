@@ -33,7 +33,7 @@ func InferCSV(t *connector.Table, sample LineSampler) ([]connector.Column, error
 		g.add(name, row.Type{})
 	}
 	codec := lines.Codec{Extension: ".csv", NewCSV: func() *plaintext.CSVDecoder { return g.csvDecoder(options) }}
-	if err := sample(Lines[row.Row]{codec}, typeSample); err != nil {
+	if err := sample(Lines[row.Row]{codec}, g.sample()); err != nil {
 		return nil, err
 	}
 	return g.columns()
@@ -42,22 +42,27 @@ func InferCSV(t *connector.Table, sample LineSampler) ([]connector.Column, error
 // csvDecoder returns a decoder that adds the values of each row. Setters also see lines that are no rows.
 func (g *guess) csvDecoder(options plaintext.CSV) *plaintext.CSVDecoder {
 	kinds, all := make([]row.Kind, len(g.names)), make([]plaintext.DynamicColumn, len(g.names))
+	texts := make([][]byte, len(g.names))
 	for i, name := range g.names {
 		all[i].Name, all[i].SetNull = name, func() error { kinds[i] = row.Null; return nil }
 		all[i].NewSetter = func(n plaintext.Notation) func(unsafe.Pointer, []byte) error {
 			return func(_ unsafe.Pointer, text []byte) error {
 				if g.types[name].Kind != row.Text {
-					kinds[i] = kindOfCell(strings.TrimSpace(view(text)), n)
+					kinds[i], texts[i] = kindOfCell(strings.TrimSpace(view(text)), n), text
 				}
 				return nil
 			}
 		}
 	}
-	return plaintext.NewDynamicDecoder(reflect.TypeFor[row.Row](), all, func(unsafe.Pointer) {
+	d := plaintext.NewDynamicDecoder(reflect.TypeFor[row.Row](), all, func(unsafe.Pointer) {
 		for i, name := range g.names {
-			g.add(name, row.Type{Kind: kinds[i]})
+			if g.add(name, row.Type{Kind: kinds[i]}) {
+				g.noteCell(name, texts[i])
+			}
 		}
 	}, options)
+	d.IsLineByLine = true
+	return d
 }
 
 // number matches numbers with either decimal mark. It leaves out texts such as 12E3, 10.100.100.100 and 555 123.
@@ -102,7 +107,7 @@ func firstLines(sample LineSampler, o plaintext.CSV) (top []string, err error) {
 			}
 		}}
 	}}
-	err = sample(Lines[row.Row]{codec}, Sample{typeSample.Files, typeSample.Files * most})
+	err = sample(Lines[row.Row]{codec}, Sample{Files: typeSample.Files, Rows: typeSample.Files * most})
 	return top, err
 }
 

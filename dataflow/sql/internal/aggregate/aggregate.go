@@ -92,6 +92,7 @@ func Bind(b *expr.Binder, name string, at fault.Pos, args []*expr.Expr) *Func {
 	if !ok {
 		fault.Refuse(at, "the aggregate "+name, remedy(name))
 	}
+	defer expr.Involve(args...)
 	c := call{Func: &Func{Name: name, Args: slices.Clone(args)}, binder: b, site: &builtin.Site{At: at, Zone: b.Zone}}
 	if len(args) == a.args {
 		c.kind = args[0].Type.Kind

@@ -119,6 +119,7 @@ func (b *block) condition(n *ast.Node, clause string, allows parts) []*expr.Expr
 	b.markTests(n)
 	e := b.bind(n, clause, allows)
 	if k := e.Type.Kind; k != row.Bool && k != row.Null {
+		defer expr.Involve(e)
 		fault.Throw(b.at(n), "the condition of %s is %v, not boolean; compare it with a value", clause, e.Type)
 	}
 	return rel.Conjuncts(b.x.Cast(e, boolType, expr.Implicit))

@@ -54,6 +54,7 @@ type Catalog struct {
 
 	schemas      map[string]string // of the tables and views whose names were written with one
 	unusedOrders []fault.Pos       // each ORDER BY that nothing has depended on so far
+	inferences   inferences
 
 	// The script and the statement that are being bound.
 	x     *expr.Binder // without a hook
@@ -65,7 +66,7 @@ type Catalog struct {
 func NewCatalog() *Catalog {
 	return &Catalog{
 		Funcs: map[string]expr.Func{}, Zone: time.UTC, tables: map[string]*table{}, views: map[string]*rel.View{},
-		functions: map[string][]*function{}, Planner: 1, schemas: map[string]string{},
+		functions: map[string][]*function{}, Planner: 1, schemas: map[string]string{}, inferences: inferences{},
 	}
 }
 
@@ -87,18 +88,20 @@ func (c *Catalog) at(n proto.Message) fault.Pos {
 	return cmp.Or(c.x.Script.At(offsetOf(n.ProtoReflect())), c.start)
 }
 
-// column returns a new column.
-func (c *Catalog) column(t row.Type, at fault.Pos) *expr.Expr {
+// column returns a new column. From has the expressions that may have decided its type.
+func (c *Catalog) column(t row.Type, at fault.Pos, from ...*expr.Expr) *expr.Expr {
 	if c.lastID++; c.lastID > maxIDs {
 		fault.Throw(at, "the queries use more than %d columns in all; divide the script into jobs", maxIDs)
 	}
-	return expr.Column(c.lastID, t, at)
+	column := expr.Column(c.lastID, t, at)
+	c.inferences.derive(column, from)
+	return column
 }
 
 // columnsLike returns a new column for each expression.
 func (c *Catalog) columnsLike(all []*expr.Expr) (columns []*expr.Expr) {
 	for _, e := range all {
-		columns = append(columns, c.column(e.Type, e.At))
+		columns = append(columns, c.column(e.Type, e.At, e))
 	}
 	return columns
 }

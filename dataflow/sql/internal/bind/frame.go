@@ -71,6 +71,7 @@ func (b *block) bound(w *ast.WindowDef, order []rel.Sort, isEnd bool) rel.Bound 
 
 // valueBound binds a bound of RANGE that has an offset.
 func (b *block) valueBound(key rel.Sort, offset *ast.Node, isPreceding, isEnd bool) rel.Bound {
+	defer expr.Involve(key.Expr)
 	at, t := b.at(offset), intervalType
 	switch k := key.Type.Kind; {
 	case k.IsInt() || k == row.Numeric: // a sum of integers might overflow

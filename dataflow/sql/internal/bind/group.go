@@ -70,7 +70,7 @@ func (b *block) aggregate(f *ast.FuncCall) *expr.Expr {
 	if len(b.aggregates) == maxColumns {
 		fault.Throw(c.At, "the query has more than %d aggregates; divide it", maxColumns)
 	}
-	b.aggregates, b.results = append(b.aggregates, c), append(b.results, b.column(c.Type, c.At))
+	b.aggregates, b.results = append(b.aggregates, c), append(b.results, b.column(c.Type, c.At, c.Args...))
 	return b.results[len(b.results)-1]
 }
 
@@ -107,7 +107,7 @@ func (c *Catalog) addKey(g *rel.Node, key *expr.Expr) *expr.Expr {
 	}
 	column := key
 	if key.Op != expr.OpColumn {
-		column = c.column(key.Type, key.At)
+		column = c.column(key.Type, key.At, key)
 	}
 	g.New = slices.Insert(slices.Clone(g.New), len(g.Exprs), column)
 	g.Exprs = append(slices.Clip(g.Exprs), key)

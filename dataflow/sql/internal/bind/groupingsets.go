@@ -201,7 +201,7 @@ func (b *block) addPlaceholders(n *rel.Node) {
 	pass := func(e *expr.Expr) *expr.Expr {
 		if !slices.ContainsFunc(values, e.Equal) {
 			values, placeholders = append(values, e), append(placeholders, null(e.Type))
-			u.New = append(u.New, b.column(e.Type, e.At))
+			u.New = append(u.New, b.column(e.Type, e.At, e))
 		}
 		return u.New[slices.IndexFunc(values, e.Equal)]
 	}

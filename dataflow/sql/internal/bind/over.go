@@ -113,6 +113,7 @@ func stepCall(name string, arg *expr.Expr, at fault.Pos) *rel.Call {
 
 // neighbor binds lag or lead. A lag by a constant n is the first value of a frame of n+1 rows, if that is full.
 func (b *block) neighbor(n *rel.Node, name string, args []*expr.Expr) *expr.Expr {
+	defer expr.Involve(args...)
 	value := b.known(args[0])
 	args = append(args, []*expr.Expr{smallInteger(1), null(value.Type)}[len(args)-1:]...)
 	offset, otherwise := b.x.Cast(args[1], intType, expr.Assignment), args[2]
@@ -133,7 +134,7 @@ func (b *block) neighbor(n *rel.Node, name string, args []*expr.Expr) *expr.Expr
 // overCall returns the column of a call with the partition and order of a node. Calls with the same window share an
 // operator if they follow each other.
 func (b *block) overCall(like *rel.Node, frame rel.Frame, c *rel.Call) *expr.Expr {
-	column := b.column(c.Type, c.At)
+	column := b.column(c.Type, c.At, c.Args...)
 	all, width := slices.Concat(like.Uses(), c.Inputs()), len(like.Uses())
 	if c.Collects() {
 		b.collectors = append(b.collectors, collector{all[:width], all[width:][:len(c.Args)]})

@@ -41,6 +41,7 @@ func (b *block) overload(call *ast.FuncCall) (*function, []*expr.Expr) {
 		return b.bind(cmp.Or(n.GetNamedArgExpr().GetArg(), n), b.clause, b.allows)
 	})
 
+	defer expr.Involve(args...)
 	all := b.candidates(call)
 	signatures := apply(all, func(c candidate) *builtin.Signature { return c.signature })
 	isNamed := slices.ContainsFunc(call.Args, func(n *ast.Node) bool { return n.GetNamedArgExpr() != nil })

@@ -101,7 +101,7 @@ func (c *Catalog) computed(q rel.Query) rel.Query {
 		if e.Op == expr.OpColumn && own[e.Column] {
 			return e
 		}
-		columns, values = append(columns, c.column(e.Type, e.At)), append(values, e)
+		columns, values = append(columns, c.column(e.Type, e.At, e)), append(values, e)
 		return columns[len(columns)-1]
 	})
 	q.Node, q.Ordering = q.Node.With(columns, values...), renamed(q.Ordering, values, columns)
@@ -328,7 +328,7 @@ func (b *block) distinct(q rel.Query, order []rel.Sort) (rel.Query, []rel.Sort) 
 	g := b.grouping(q.Exprs, cmp.Or(q.Exprs[0].At, b.node.At))
 	for i, key := range g.Exprs {
 		if b.isOuter(key) {
-			g.New[i] = b.column(key.Type, key.At)
+			g.New[i] = b.column(key.Type, key.At, key)
 		}
 	}
 	b.add(g)

@@ -25,12 +25,12 @@ func (c *Catalog) unionAll(left, right rel.Query, at fault.Pos) rel.Query {
 		if t.Kind == row.Null || t != right.Exprs[i].Type {
 			t = c.x.Common("UNION", at, e, right.Exprs[i])
 		}
-		n.New = append(n.New, c.column(t, at))
+		n.New = append(n.New, c.column(t, at, e, right.Exprs[i]))
 	}
 	for _, q := range []rel.Query{left, right} {
 		values := slices.Clone(q.Exprs)
 		for i, column := range n.New {
-			values[i] = c.x.Cast(values[i], column.Type, expr.Implicit)
+			values[i] = c.castLike(values[i], column)
 		}
 		if q.Node.Kind == rel.Union && slices.EqualFunc(values, q.Node.New, (*expr.Expr).Equal) {
 			n.In, n.Branches = append(n.In, q.Node.In...), append(n.Branches, q.Node.Branches...)
@@ -40,6 +40,12 @@ func (c *Catalog) unionAll(left, right rel.Query, at fault.Pos) rel.Query {
 	}
 	ordering := left.Ordering.Or(right.Ordering).Lost("UNION, INTERSECT or EXCEPT")
 	return rel.Query{Node: n, Exprs: slices.Clone(n.New), Names: left.Names, Ordering: ordering}
+}
+
+// castLike casts a value to the type of a column that it has in common with others.
+func (c *Catalog) castLike(value, column *expr.Expr) *expr.Expr {
+	defer expr.Involve(column)
+	return c.x.Cast(value, column.Type, expr.Implicit)
 }
 
 // setOperation binds UNION, INTERSECT and EXCEPT. The last two count how often each side has a row.
@@ -85,7 +91,7 @@ func (b *block) setOperation(s *ast.SelectStmt) rel.Query {
 func (c *Catalog) expand(s *expr.Set, at fault.Pos) *rel.Node {
 	n := &rel.Node{Kind: rel.Expand, Join: rel.Inner, At: at, Set: s, Exprs: s.Args}
 	for _, t := range append(slices.Clip(s.Types), bigintType) {
-		n.New = append(n.New, c.column(t, at))
+		n.New = append(n.New, c.column(t, at, s.Args...))
 	}
 	return n.On(&rel.Node{Kind: rel.Unit, At: at})
 }

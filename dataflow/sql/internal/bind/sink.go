@@ -16,6 +16,7 @@ import (
 
 // Assign converts an expression to the type of a column.
 func (c *Catalog) Assign(e *expr.Expr, column string, t row.Type) (cast *expr.Expr) {
+	defer expr.Involve(e)
 	if err := fault.Try(func() { cast = c.x.Cast(e, t, expr.Assignment) }); err != nil {
 		fault.Throw(cmp.Or(err.At, c.start), "column %q: %w", column, err.Err)
 	}

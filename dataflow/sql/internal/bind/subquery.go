@@ -34,7 +34,7 @@ func (b *block) subquery(link *ast.SubLink) *expr.Expr {
 	case ast.SubLinkType_EXISTS_SUBLINK:
 		return b.later(subqueries, column, free, func([]*expr.Expr) { define(b.any(q.Node, rel.True, true, at)) })
 	case ast.SubLinkType_EXPR_SUBLINK:
-		column = b.column(q.Exprs[0].Type, at)
+		column = b.column(q.Exprs[0].Type, at, q.Exprs[0])
 		return b.scalar(q, column, free)
 	case ast.SubLinkType_ARRAY_SUBLINK:
 		return b.arrayOf(q, at)
@@ -86,7 +86,7 @@ func (b *block) arrayOf(q rel.Query, at fault.Pos) *expr.Expr {
 	g := &rel.Node{Kind: rel.Group, At: at, Calls: []*rel.Call{call}, New: []*expr.Expr{b.column(call.Type, at)}}
 	value := b.x.Call(expr.OpCoalesce, at, g.New[0], expr.Const(row.Value{Kind: row.Array}, call.Type, at))
 	q = rel.Query{Node: g.On(q.Node), Exprs: []*expr.Expr{value}}
-	return b.scalar(q, b.column(value.Type, at), q.Node.Free())
+	return b.scalar(q, b.column(value.Type, at, call.Args...), q.Node.Free())
 }
 
 // isFirstRow reports whether a tree ends with LIMIT 1.

@@ -74,6 +74,7 @@ func (c *Catalog) createTable(s *ast.CreateStmt) {
 			fault.Refuse(c.at(n), "LIKE in CREATE TABLE", "list the columns")
 		}
 	}
+	c.inferences.declare(t)
 	for _, n := range s.TableElts {
 		if k := n.GetConstraint(); k != nil {
 			c.constrain(t, k, names(k.Keys))
@@ -248,6 +249,7 @@ func (c *Catalog) readTime(t *table, column string) {
 	}
 	e := cmp.Or(t.columns[t.time].generated, t.columns[t.time].self)
 	if !isTime(e.Type) {
+		defer expr.Involve(e)
 		fault.Check(t.At,
 			o.Fail("event_time", "%s is %v; use a timestamp or timestamptz, which may be computed, as in "+
 				"at timestamptz GENERATED ALWAYS AS (to_timestamp(millis / 1000.0))", column, e.Type))

@@ -115,6 +115,7 @@ func (b *block) window(n *rel.Node, f *ast.FuncCall) {
 		n.Time = b.x.Cast(n.Time, row.Type{Kind: row.Timestamp}, expr.Implicit)
 	}
 	if !isTime(n.Time.Type) {
+		defer expr.Involve(n.Time)
 		fault.Throw(b.at(f.Args[1]), "the second argument is no timestamp; write %s", timeFuncs[w.Func])
 	}
 	bound := row.Type{Kind: n.Time.Type.Kind}
@@ -188,6 +189,7 @@ func (b *block) asOf(j *ast.JoinExpr, left item, f *ast.FuncCall) item {
 	} else if n.Time == nil {
 		b.wantArgs(f, 2, 2)
 	} else if n.Time.Type.Kind != t.columns[t.time].self.Type.Kind && b.Zone != time.UTC {
+		defer expr.Involve(n.Time, t.columns[t.time].self)
 		fault.Throw(at, "the two event times differ in type; make both timestamptz")
 	}
 
@@ -197,6 +199,7 @@ func (b *block) asOf(j *ast.JoinExpr, left item, f *ast.FuncCall) item {
 	for _, i := range t.Key {
 		key := keyFor(n.New[i], cond, left.node.Columns())
 		if key == nil {
+			defer expr.Involve(n.New[i])
 			fault.Throw(at, "as_of finds rows by their primary key; add to ON that %s equals a %v of the left side",
 				t.Columns[i].Name, n.New[i].Type)
 		}

@@ -277,6 +277,7 @@ func (b *Binder) subscripts(e *Expr, list []*ast.Node) *Expr {
 		case e.Type.Kind == row.JSONB && !i.IsSlice:
 			e = b.Call("[]", e.At, e, b.Bind(i.Uidx))
 		case e.Type.Kind != row.Array:
+			defer Involve(e)
 			fault.Throw(e.At, "cannot subscript or slice type %v", e.Type)
 		case k+1 < len(list) && list[k+1].GetAIndices() != nil:
 			b.site(e.At, row.Array).Check(row.ErrDimensions)

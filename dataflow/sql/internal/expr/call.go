@@ -12,6 +12,7 @@ import (
 
 // Call applies an operator, a built-in function or one of the operations from [OpAnd] on, with implicit casts.
 func (b *Binder) Call(op string, at fault.Pos, args ...*Expr) *Expr {
+	defer Involve(args...)
 	if e := b.logic(op, at, slices.Clone(args)); e != nil {
 		return e
 	}
@@ -174,6 +175,7 @@ func IsSet(name string) (ok bool) {
 
 // Set binds a call of a function for which [IsSet] holds.
 func (b *Binder) Set(name string, at fault.Pos, args ...*Expr) *Set {
+	defer Involve(args...)
 	if name == "unnest" && len(args) > 1 {
 		fault.Refuse(at, "unnest of several arrays", "subscript them with generate_series(1, cardinality(array))")
 	}

@@ -82,6 +82,7 @@ func (b *Binder) Cast(e *Expr, to row.Type, c Coercion) *Expr {
 	if from == to || from.Bare() == to && c != Explicit {
 		return e
 	}
+	defer Involve(e)
 	checkOpaqueCast(e, to)
 	switch x, y := cmp.Or(from.Elem, from.Kind), cmp.Or(to.Elem, to.Kind); {
 	case x == row.Record && y == row.Record:
@@ -108,6 +109,7 @@ func (b *Binder) Cast(e *Expr, to row.Type, c Coercion) *Expr {
 }
 
 func (b *Binder) castAll(all []*Expr, to row.Type, c Coercion) []*Expr {
+	defer Involve(all...)
 	cast := make([]*Expr, len(all))
 	for i, e := range all {
 		cast[i] = b.Cast(e, to, c)
@@ -178,6 +180,7 @@ func wider(a, b row.Type) (row.Type, bool) {
 // Common returns the type to which all the expressions are cast implicitly, as for UNION; text if none has a type. What
 // names the construct in an error.
 func (b *Binder) Common(what string, at fault.Pos, all ...*Expr) row.Type {
+	defer Involve(all...)
 	var t row.Type
 	for i, e := range all {
 		w, ok := wider(t, e.Type)

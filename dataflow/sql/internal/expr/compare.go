@@ -98,6 +98,7 @@ func (b *Binder) CompareRows(op string, at fault.Pos, left, right []*Expr) *Expr
 // test returns an operator on the columns 1 and 2, which stand for two operands. So the caller can compute an operand
 // once and use it often. It casts the right operand as the operator needs it, and types a literal on the left.
 func (b *Binder) test(op string, at fault.Pos, left, right **Expr) *Expr {
+	defer Involve(*left, *right)
 	_, args, t := b.resolve(op, at, []*Expr{*left, *right})
 	if t != boolType {
 		fault.Throw(at, "the operator %s must return boolean here, not %v", op, t)
@@ -170,6 +171,7 @@ func (b *Binder) inList(at fault.Pos, left *ast.Node, list []*ast.Node) *Expr {
 			others = append(others, e)
 		}
 	}
+	defer Involve(x...)
 	if len(fixed) > 1 {
 		fixed = b.castAll(fixed, b.Common("IN", at, slices.Concat(x, fixed)...).Bare(), Implicit)
 	}
@@ -215,6 +217,7 @@ func (b *Binder) in(at fault.Pos, x *Expr, fixed, others []*Expr) *Expr {
 
 // quantified binds x op ANY (array) or x op ALL (array).
 func (b *Binder) quantified(op string, isAny bool, at fault.Pos, x, array *Expr) *Expr {
+	defer Involve(x, array)
 	if k := array.Type.Kind; k != row.Array && k != row.Null {
 		fault.Throw(at, "ANY and ALL need an array or a subquery, not type %v", array.Type)
 	}

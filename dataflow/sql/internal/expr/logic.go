@@ -120,6 +120,7 @@ func extreme(sign int) func([]Eval) Eval {
 
 func (b *Binder) condition(of string, e *Expr) *Expr {
 	if !canCast(e.Type, boolType, Implicit) {
+		defer Involve(e)
 		fault.Throw(e.At, "argument of %s must be type boolean, not type %v", of, e.Type)
 	}
 	return b.Cast(e, boolType, Implicit)

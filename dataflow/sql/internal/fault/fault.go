@@ -73,6 +73,8 @@ type Error struct {
 	IsRefusal bool
 	// IsSecret says that the line may have a password, so it is not shown.
 	IsSecret bool
+	// Columns has the IDs of the columns whose types the mistake involves.
+	Columns []int
 }
 
 // Error returns the position and the cause.

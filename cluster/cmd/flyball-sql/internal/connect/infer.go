@@ -21,6 +21,9 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/connector/rowformat"
 )
 
+// inferringKinds are the connectors whose tables can be sampled.
+var inferringKinds = []string{"file", "objects"}
+
 // Infer returns the columns of a table of files or objects, from a sample. It reads that with the table's own source,
 // so that patterns, compression and encodings mean the same as in the job.
 func Infer(ctx context.Context, name string, options *connector.Options) ([]connector.Column, error) {
@@ -29,7 +32,7 @@ func Infer(ctx context.Context, name string, options *connector.Options) ([]conn
 		return slices.Contains([]string{"follow", "by_date", "splits", "row_groups"}, x.Name)
 	})
 	kind := strings.ToLower(o.Text("connector"))
-	if kind != "file" && kind != "objects" {
+	if !slices.Contains(inferringKinds, kind) {
 		return nil, errors.New("only the connectors 'postgres', 'file' and 'objects' know them; declare the columns")
 	}
 	path := o.Required("path", "in/*.csv")
@@ -46,6 +49,14 @@ func Infer(ctx context.Context, name string, options *connector.Options) ([]conn
 		return rowformat.InferParquet(parquet.Format[row](), s.files)
 	}
 	return nil, o.Fail("format", "events of Debezium need declared columns")
+}
+
+// WithInferences lets the connectors of [Infer] among all explain the types that it has inferred. It returns all.
+func WithInferences(all map[string]connector.Connector, found connector.Inferences) map[string]connector.Connector {
+	for _, kind := range inferringKinds {
+		all[kind] = connector.Inferred{Connector: all[kind], Inferences: found}
+	}
+	return all
 }
 
 // A sampler reads the beginnings of a table's files.
@@ -111,20 +122,26 @@ func (s sampler) readSource(source operator.Source, site operator.Site, size row
 	}
 	n := min(len(splits), size.Files)
 	for i := range n {
-		if err := s.readSplit(source, splits[i*len(splits)/n], size.Rows/n); err != nil {
+		if err := s.readSplit(source, splits[i*len(splits)/n], size.Rows/n, size.Begin); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// readSplit reads at least the given number of pieces of a split, or all. It leaves bad ones to the job.
-func (s sampler) readSplit(source operator.Source, split operator.Split, pieces int) error {
+// readSplit reads at least the given number of pieces of a split, or all. It leaves bad ones to the job. Begin is as in
+// [rowformat.Sample].
+func (s sampler) readSplit(
+	source operator.Source, split operator.Split, pieces int, begin func(func() operator.Origin),
+) error {
 	r, err := source.Open(s.ctx, split, nil)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
+	if lines, ok := operator.As[interface{ Origin() operator.Origin }](r); ok && begin != nil {
+		begin(lines.Origin)
+	}
 	pool := operator.NewPool[row]()
 	for pieces > 0 && err == nil {
 		f := &operator.Fetch{Batch: pool.Get()}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/postgres"
+	"github.com/flyball-stream/flyball/dataflow/sql/connector"
 	"github.com/flyball-stream/flyball/dataflow/sql/outline"
 )
 
@@ -20,6 +21,8 @@ type expansion struct {
 	edits     []edit
 	own       map[outline.Name]*outline.Statement // the first declaration of each name, by its key
 	blanks    map[*outline.Statement]*blank
+
+	inferences connector.Inferences
 }
 
 // A source is an import with its database.
@@ -41,8 +44,9 @@ func IsNeeded(file, text string) bool {
 }
 
 // Expand returns a script with declarations in place of its imports, and with columns in all its tables. Messages about
-// the result have the lines of the original. They call it by the name file.
-func Expand(ctx context.Context, file, text string) (string, error) {
+// the result have the lines of the original. They call it by the name file. Expand adds the reasons for the types that
+// it infers from files to inferences.
+func Expand(ctx context.Context, file, text string, inferences connector.Inferences) (string, error) {
 	text = declareFiles(file, text)
 	s, err := outline.Parse(file, text)
 	if err != nil {
@@ -50,7 +54,7 @@ func Expand(ctx context.Context, file, text string) (string, error) {
 	}
 	e := &expansion{
 		Script: s, all: newDeclarations(), databases: map[postgres.Database]*database{},
-		own: map[outline.Name]*outline.Statement{}, blanks: map[*outline.Statement]*blank{},
+		own: map[outline.Name]*outline.Statement{}, blanks: map[*outline.Statement]*blank{}, inferences: inferences,
 	}
 	defer e.close(ctx)
 

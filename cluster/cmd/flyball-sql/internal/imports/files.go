@@ -18,6 +18,12 @@ func (e *expansion) inferColumns(ctx context.Context, st *outline.Statement) err
 	if err != nil {
 		return fmt.Errorf("find the columns of %s: %w", st.Name, err)
 	}
+	inferences := map[string]*connector.Inference{}
+	for _, c := range columns {
+		inferences[c.Name] = c.Inference
+	}
+	e.inferences[st.Name.Key().Name] = inferences
+
 	text := joined(columns, func(c connector.Column) string { return outline.Quote(c.Name) + " " + c.Type.String() })
 	if st.HasConstraints {
 		text += ","

@@ -14,20 +14,28 @@ import (
 	"github.com/flyball-stream/flyball/cluster/cmd/flyball-sql/internal/connect"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/sql"
+	"github.com/flyball-stream/flyball/dataflow/sql/connector"
 )
 
 // outcome returns the expansion of a script, or "error: " and the error of expanding or building it.
 func outcome(t *testing.T, script string) string {
-	text, err := Expand(t.Context(), "job.sql", script)
-	if err == nil {
-		_, err = dataflow.Define("sql", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
-			sql.Run(g, "job.sql", text, connect.All(io.Discard))
-		}).Build(&struct{}{})
-	}
+	text, err := build(t, script)
 	if err != nil {
 		return "error: " + err.Error()
 	}
 	return text
+}
+
+// build expands and builds a script.
+func build(t *testing.T, script string) (expansion string, err error) {
+	inferences := connector.Inferences{}
+	text, err := Expand(t.Context(), "job.sql", script, inferences)
+	if err == nil {
+		_, err = dataflow.Define("sql", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
+			sql.Run(g, "job.sql", text, connect.WithInferences(connect.All(io.Discard), inferences))
+		}).Build(&struct{}{})
+	}
+	return text, err
 }
 
 // expect checks that an outcome has a text. Want begins with "error: " if the outcome should.
