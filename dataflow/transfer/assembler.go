@@ -33,6 +33,8 @@ type piece struct {
 	Outdated []versionID
 	// IsRepeat says that the version has the content of the complete one, so nothing is missing while it lacks chunks.
 	IsRepeat bool
+	// IsDoubtful says that the version wins by its modification time over a content with a chunk that was sent later.
+	IsDoubtful bool
 	// Final is the version under which a whole file is stored, if that is not the one of its hidden file.
 	Final uint64
 	// IsReleased says that the piece has no data, and stands for a marker that [Files] has held.
@@ -106,7 +108,7 @@ func (a *assembler) Process(c *dataflow.Context[string, piece], k Chunk) error {
 	if err != nil {
 		return err
 	}
-	id, isNeedless, err := a.identify(c, &k, complete)
+	id, isNeedless, err := a.identify(c, &k, &complete)
 	if err != nil {
 		return err
 	}
@@ -127,7 +129,11 @@ func (a *assembler) Process(c *dataflow.Context[string, piece], k Chunk) error {
 	}
 	if p.has(slotOf(&k)) {
 		c.Count("chunks repeated", 1)
-		return nil
+		if !p.Sent.isKnown() {
+			return nil
+		}
+		p.Sent = p.Sent.renew(spanOf(&k))
+		return a.open.Put(c, id, p)
 	}
 
 	if sent := spanOf(&k); sent.isKnown() {
@@ -187,11 +193,18 @@ func (a *assembler) endVersion(
 	final := id
 	if sent.isKnown() {
 		final.Version = max(id.Version, before.Version+1)
+		var replaced span
+		replaced, err = a.sent.Get(c)
+		if id.Content == before.Content { // all chunks have come again
+			sent = sent.renew(replaced)
+		}
+		last.IsDoubtful = replaced.Last > sent.Last
 	}
 	for other, p := range a.open.All(c) {
 		if other != id && precedes(other, p.Sent, id, sent) {
 			final.Version = max(final.Version, other.Version)
 			last.Outdated = append(last.Outdated, other)
+			last.IsDoubtful = last.IsDoubtful || sent.isKnown() && p.Sent.Last > sent.Last && other.Content != id.Content
 			c.Count("versions given up", min(p.Received, 1)) // a withdrawn one has been counted
 		}
 	}

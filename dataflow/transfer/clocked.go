@@ -11,6 +11,11 @@ import (
 // user restores a backup, and its receivers keep the content that arrives last. Partitions have no common order, so the
 // assembler keeps the content that was sent last instead; see [Chunk.Sent]. The modification time decides only between
 // versions that were sent at the same time.
+//
+// If a content is uploaded twice with another one between, its version may be made of chunks of both uploads, and its
+// span then encloses that of the other. But the later upload has each chunk, so some chunk comes twice. That shrinks the
+// span to its end. If the other content has been stored by then, the chunk begins a new version, which is pending.
+// Wherever the modification time overrules a later chunk, the log has a warning.
 
 // A span says when the chunks of a version were sent, in milliseconds since 1970. The zero span is unknown.
 type span struct {
@@ -40,6 +45,13 @@ func (s span) join(other span) span {
 	return s
 }
 
+// renew returns the span of a version after one of its chunks has come again.
+func (s span) renew(chunk span) span {
+	s = s.join(chunk)
+	s.First = s.Last
+	return s
+}
+
 // distance returns the time between two spans.
 func (s span) distance(other span) int64 { return max(0, s.First-other.Last, other.First-s.Last) }
 
@@ -55,28 +67,33 @@ func precedes(id versionID, s span, otherID versionID, other span) bool {
 }
 
 // identify returns the ID of a chunk's version, and whether the complete version makes the chunk needless. That version
-// is zero if there is none.
+// is zero if there is none, and identify may raise it; see [assembler.renewComplete].
 func (a *assembler) identify(
-	c *dataflow.Context[string, piece], k *Chunk, complete versionID,
+	c *dataflow.Context[string, piece], k *Chunk, complete *versionID,
 ) (id versionID, isNeedless bool, err error) {
 	id, sent := versionOf(k), spanOf(k)
 	if !sent.isKnown() {
-		return id, id.Version < complete.Version || id == complete, nil
+		return id, id.Version < complete.Version || id == *complete, nil
 	}
 
 	completeSent, err := a.sent.Get(c)
 	if err != nil {
 		return id, false, err
 	}
-	isSentAgain := completeSent.isKnown() && completeSent.Last < sent.First
-	if id.Content == complete.Content && id.Version <= complete.Version && !isSentAgain {
-		return complete, true, nil
-	}
 	open := maps.Collect(a.open.All(c))
+	if id.Content == complete.Content && completeSent.isKnown() {
+		if err := a.renewComplete(c, k.Path, complete, completeSent.renew(sent), open); err != nil {
+			return id, false, err
+		}
+	}
 	if other, ok := findUpload(open, k); ok {
 		return other, false, nil
 	}
-	if precedes(id, sent, complete, completeSent) {
+	isSentAgain := completeSent.isKnown() && completeSent.Last < sent.First
+	if id.Content == complete.Content && id.Version <= complete.Version && !isSentAgain {
+		return *complete, true, nil
+	}
+	if precedes(id, sent, *complete, completeSent) {
 		return id, true, nil
 	}
 
@@ -86,6 +103,24 @@ func (a *assembler) identify(
 		id.Version++
 	}
 	return id, false, nil
+}
+
+// renewComplete gives the complete version a new span, because a chunk has its content. It gives up the open versions
+// of other contents that were sent before, and removes them from open. It raises the complete version to theirs, so
+// that no later hidden file gets one of their names.
+func (a *assembler) renewComplete(
+	c *dataflow.Context[string, piece], path string, complete *versionID, sent span, open map[versionID]progress,
+) (err error) {
+	for id, p := range open {
+		if id.Content != complete.Content && p.Sent.isKnown() && p.Sent.Last < sent.First {
+			c.Count("versions given up", 1)
+			c.Emit(piece{Chunk: Chunk{Path: path, Version: id.Version}, IsLate: true, Outdated: []versionID{id}})
+			err = errors.Join(err, a.open.Delete(c, id))
+			delete(open, id)
+			complete.Version = max(complete.Version, id.Version)
+		}
+	}
+	return errors.Join(err, a.setComplete(c, *complete, sent))
 }
 
 // findUpload returns the open version that a chunk continues. That is the nearest one with its content, whatever its

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -94,4 +95,84 @@ func TestDroppedUploadIsPending(t *testing.T) {
 	a.want("", "a!")
 	a.receive(upload("content", 10, 2))
 	a.want("a", "")
+}
+
+// TestRestoredBackupInAnyOrder uploads a content, another one and the first again, and delivers the six chunks of each
+// file in another order. A file that does not get the last content must be pending.
+func TestRestoredBackupInAnyOrder(t *testing.T) {
+	uploads := slices.Concat(upload("aaaa", 10, 1), upload("bbbb", 20, 2), upload("aaaa", 10, 3))
+	const orders = 6 * 5 * 4 * 3 * 2
+	var chunks []Chunk
+	for order := 0; order < orders; order += long.Cases(13, 7, 1) {
+		var file []Chunk
+		path := ""
+		for left, n := []int{0, 1, 2, 3, 4, 5}, order; len(left) > 0; {
+			at := n % len(left)
+			file, path, n = append(file, uploads[left[at]]), path+fmt.Sprint(left[at]), n/len(left)
+			left = slices.Delete(left, at, at+1)
+		}
+		for _, k := range file {
+			k.Path = path
+			chunks = append(chunks, k)
+		}
+	}
+	a := newArchive(t, nil, nil)
+	a.receive(chunks)
+
+	tree := readTree(t, a.dir)
+	if len(tree) != len(chunks)/len(uploads) {
+		t.Errorf("got %d files", len(tree))
+	}
+	for path, content := range tree {
+		isPending := slices.ContainsFunc(a.pending, func(p Pending) bool { return p.Path == path })
+		if content != "aaaa" && !isPending {
+			t.Errorf("order %s: got %q, and nothing is pending", path, content)
+		}
+	}
+	t.Logf("%d of %d files are pending", len(a.pending), len(tree))
+
+	// The remedy is to upload the file again.
+	var again []Chunk
+	for _, p := range a.pending {
+		for _, k := range upload("aaaa", 10, 4) {
+			k.Path = p.Path
+			again = append(again, k)
+		}
+	}
+	a.receive(again)
+	for path, content := range readTree(t, a.dir) {
+		if content != "aaaa" || len(a.pending) > 0 {
+			t.Fatalf("order %s: after another upload: got %q with %+v pending", path, content, a.pending)
+		}
+	}
+}
+
+// TestAlternatingUploads has more uploads and chunks, and kills. A file that does not get the last content must be
+// pending or have a warning.
+func TestAlternatingUploads(t *testing.T) {
+	r, contents := rand.New(rand.NewPCG(1, 7)), []string{"aaaaaa", "bbbb", "c"}
+	want := map[string]string{}
+	var chunks []Chunk
+	for file := range long.Cases(10, 30, 1500) {
+		path, first := fmt.Sprint(file), len(chunks)
+		for i := range 3 + r.IntN(3) {
+			n := r.IntN(len(contents))
+			want[path] = contents[n]
+			for _, k := range upload(contents[n], uint64(10+n), i) {
+				k.Path = path
+				chunks = append(chunks, k)
+			}
+		}
+		own := chunks[first:]
+		r.Shuffle(len(own), func(i, j int) { own[i], own[j] = own[j], own[i] })
+	}
+	a := newArchive(t, r, nil)
+	a.receive(chunks)
+	tree := readTree(t, a.dir)
+	for path, content := range want {
+		isPending := slices.ContainsFunc(a.pending, func(p Pending) bool { return p.Path == path })
+		if tree[path] != content && !isPending && !strings.Contains(a.log.String(), `upload it again" file=`+path+"\n") {
+			t.Errorf("%s has %q without a message, want %q", path, tree[path], content)
+		}
+	}
 }

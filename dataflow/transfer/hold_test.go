@@ -91,6 +91,7 @@ type archive struct {
 	pieces  int      // that the latest checkpoint has
 	tokens  [][]byte // of that checkpoint
 	pending []Pending
+	log     strings.Builder
 }
 
 var errKilled = errors.New("killed")
@@ -139,7 +140,7 @@ func (a *archive) attempt(ctx context.Context, pieces []piece) error {
 		return a.look()
 	}
 	site := operator.Site{
-		State: "state", Step: "files", Restored: uint64(a.pieces), Log: slog.New(slog.DiscardHandler),
+		State: "state", Step: "files", Restored: uint64(a.pieces), Log: slog.New(slog.NewTextHandler(&a.log, nil)),
 		Dir: func() (string, error) { return a.own, nil }, Count: func(string, int64) {},
 		Refuse: func(_ any, err error) error {
 			if a.drops {
@@ -426,4 +427,25 @@ func (o openUntil) Read(ctx context.Context, in *operator.Intake[Chunk]) error {
 		return err
 	}
 	return io.EOF
+}
+
+// TestMarkerWithOlderTime rewrites a marker with an earlier modification time than its sibling's, as cp -p may.
+func TestMarkerWithOlderTime(t *testing.T) {
+	a := newArchive(t, nil, nil)
+	a.receive(cutMarker("a.done", 1, "first"), cutMarker("b.done", 2, "", named("a.done", 1)))
+	rewritten := cutMarker("a.done", 4, "second", named("b.done", 2), named("data", 3))
+	for i := range rewritten {
+		rewritten[i].Modified = modified.Add(-time.Hour)
+	}
+	a.receive(rewritten)
+	a.want("a.done b.done", "a.done<data")
+	if got := readTree(t, a.dir)["a.done"]; got != "first" {
+		t.Errorf("before its data, the marker has %q", got)
+	}
+
+	a.receive(version("data", 3, "data"))
+	a.want("a.done b.done data", "")
+	if got := readTree(t, a.dir)["a.done"]; got != "second" {
+		t.Errorf("after its data, the marker has %q", got)
+	}
 }

@@ -257,3 +257,18 @@ func TestMarkersAndRestarts(t *testing.T) {
 		}
 	}
 }
+
+// TestMarkerIsSentWithOlderTime rewrites a marker with an earlier modification time than all files, as cp -p may.
+func TestMarkerIsSentWithOlderTime(t *testing.T) {
+	s := newSending(t, UntilEnd(), Settle(0), Markers("*.done"))
+	write(t, s.dir, "a.done", "first")
+	write(t, s.dir, "b.done", "")
+	s.start(nil)
+	chunks := s.readAll()
+
+	write(t, s.dir, "data", "data")
+	write(t, s.dir, "a.done", "second")
+	must(t, os.Chtimes(filepath.Join(s.dir, "a.done"), time.Time{}, time.Unix(1e8, 0)))
+	s.start(s.lanes)
+	wantNamed(t, append(chunks, s.readAll()...), "a.done", "b.done", "data")
+}

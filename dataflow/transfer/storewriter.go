@@ -72,6 +72,10 @@ func (w *storeWriter) write(ctx context.Context, p *piece) (file File, isWhole b
 	if p.IsLate {
 		w.logLate(p)
 	}
+	if p.IsDoubtful {
+		w.store.site.Log.Warn("the uploads of two contents of a file overlap, so the one with the later modification "+
+			"time is kept; if the file has been set back to the other, upload it again", "file", p.Chunk.Path)
+	}
 	if p.IsLate || p.Chunk.Withdraws() {
 		return File{}, false, nil
 	}
