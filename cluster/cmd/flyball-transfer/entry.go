@@ -28,6 +28,9 @@ type entry struct {
 
 	scope // of entries without a file
 
+	// Every is the time between an end's reports that it runs. It is 0 in other entries, and in earlier releases.
+	Every time.Duration `json:"every,omitempty"`
+
 	// Backlog is set in one entry of each end that can have pending files.
 	Backlog *backlog `json:"backlog,omitempty"`
 
@@ -96,7 +99,7 @@ func (r reporter) entryOf(f transfer.File) entry {
 }
 
 func (r reporter) alive(int64) entry {
-	return entry{Program: r.program, Place: r.place, At: time.Now().UTC(), scope: r.scope}
+	return entry{Program: r.program, Place: r.place, At: time.Now().UTC(), Every: r.every, scope: r.scope}
 }
 
 // report writes the entries of some streams, and regularly one that says that the program runs.

@@ -51,6 +51,8 @@ func (c *showStatus) run(ctx context.Context, out io.Writer, _ []string) error {
 		return err
 	}
 
+	now := time.Now()
+	s.findSilent(now)
 	switch {
 	case c.CSV != "":
 		err = writeList(c.CSV, out, entries)
@@ -59,7 +61,7 @@ func (c *showStatus) run(ctx context.Context, out io.Writer, _ []string) error {
 	case c.Missing:
 		err = s.printMissing(out)
 	default:
-		err = s.print(out, time.Now())
+		err = s.print(out, now)
 	}
 	if err != nil || !c.Check {
 		return err
@@ -94,11 +96,14 @@ func (c *showStatus) survey(ctx context.Context) (*survey, []entry, error) {
 // check returns the reason why the survey is not complete, or nil.
 func (s *survey) check() error {
 	behind := slices.IndexFunc(s.Ends, func(end *summary) bool { return end.Unread > 0 })
+	silent := slices.IndexFunc(s.Ends, func(end *summary) bool { return end.isSilentReceiver() && end.lacksFiles() })
 	switch {
 	case s.Complete:
 		return nil
 	case !s.hasBothEnds():
 		return errors.New("the topic needs a sender and a receiver that have reported; start up and down")
+	case silent >= 0:
+		return errors.New("files have not arrived; " + s.Ends[silent].describeSilence())
 	case slices.ContainsFunc(s.Missing, func(m missing) bool { return m.Sender != "" }):
 		return fmt.Errorf("files that have not arrived: %d; status -missing lists them. If they do not come, "+
 			"up -resend sends them again", len(s.Missing))
@@ -111,6 +116,18 @@ func (s *survey) check() error {
 	}
 	return errors.New("an end does not report its files, because they are encrypted or it is of an earlier release; " +
 		"use the exit codes of up -once and down -once")
+}
+
+// isSilentReceiver leaves out senders, which users stop before they run status -check.
+func (end *summary) isSilentReceiver() bool { return end.Program == "down" && end.IsSilent }
+
+func (end *summary) lacksFiles() bool {
+	return end.Unread > 0 || end.Pending > 0 || end.UnderWay != nil && *end.UnderWay > 0
+}
+
+func (end *summary) describeSilence() string {
+	return fmt.Sprintf("the receiver %q has stopped reporting, so it gets no files; start it, or see its log, or "+
+		"remove it with the command forget", end.Place)
 }
 
 func (end *summary) describeUnread() string {
@@ -142,6 +159,9 @@ func (s *survey) print(out io.Writer, now time.Time) error {
 	}
 
 	for _, end := range s.Ends {
+		if end.isSilentReceiver() {
+			fmt.Fprintf(table, "\n%s\n", end.describeSilence())
+		}
 		if end.Unread > 0 {
 			fmt.Fprintf(table, "\n%s\n", end.describeUnread())
 		}

@@ -32,6 +32,28 @@ down  "b:/out"  now           2      25 B  2
 	}
 }
 
+// TestStatusNamesSilentReceiver has a receiver that reports every ten minutes.
+func TestStatusNamesSilentReceiver(t *testing.T) {
+	sender := entry{Program: "up", Place: "a", At: now.Add(-24 * time.Hour)}
+	sent := entry{Program: "up", Place: "a", At: sender.At, Path: "1", Version: 1}
+	for age, want := range map[time.Duration]bool{25 * time.Minute: false, 35 * time.Minute: true} {
+		receiver := reporter{side: side{"down", "b"}, every: 10 * time.Minute}.alive(0)
+		receiver.At = now.Add(-age)
+		for _, entries := range [][]entry{{sender, receiver}, {sender, receiver, sent}} {
+			s := newSurvey(entries)
+			s.findSilent(now)
+			var out strings.Builder
+			if err := s.print(&out, now); err != nil || strings.Contains(out.String(), "stopped reporting") != want {
+				t.Errorf("after %v: got %v and\n%s", age, err, &out)
+			}
+			err, lacksFile := s.check(), len(entries) > 2
+			if (err != nil) != lacksFile || strings.Contains(fmt.Sprint(err), `"b" has stopped`) != (want && lacksFile) {
+				t.Errorf("after %v with %d entries: the check gives %v", age, len(entries), err)
+			}
+		}
+	}
+}
+
 func TestSurvey(t *testing.T) {
 	file := func(program, place string, version uint64, sum string) entry {
 		return entry{Program: program, Place: place, Path: "a.csv", Version: version, SHA256: sum, Modified: now}

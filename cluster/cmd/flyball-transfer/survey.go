@@ -27,8 +27,10 @@ type summary struct {
 	Program    string    `json:"program"`
 	Place      string    `json:"place"`
 	LastReport time.Time `json:"lastReport"`
-	Files      int       `json:"files"`
-	Bytes      int64     `json:"bytes"`
+	// IsSilent says that the end has missed several reports, so it has stopped or cannot reach the broker.
+	IsSilent bool  `json:"silent,omitempty"`
+	Files    int   `json:"files"`
+	Bytes    int64 `json:"bytes"`
 	// UnderWay is the number of files that a receiver lacks. It is nil for senders, and if it cannot be known.
 	UnderWay *int `json:"underWay"`
 	// Pending is the number of files that are incomplete or held at the end.
@@ -37,6 +39,7 @@ type summary struct {
 	Unread int64 `json:"unread,omitempty"`
 
 	scope   scope
+	every   time.Duration    // see entry
 	backlog *backlog         // nil if the end has reported none
 	files   map[string]entry // by path
 }
@@ -115,6 +118,19 @@ func (s *survey) countPending() (n int) {
 	return n
 }
 
+// An end is silent after it has missed a number of reports, and for some time, because clocks differ.
+const (
+	missedReports = 3
+	minSilence    = 3 * time.Minute
+)
+
+// findSilent sets IsSilent in the ends.
+func (s *survey) findSilent(now time.Time) {
+	for _, end := range s.Ends {
+		end.IsSilent = now.Sub(end.LastReport) > max(missedReports*end.every, minSilence)
+	}
+}
+
 // setUnread adds the numbers of records that receivers have not processed, by place.
 func (s *survey) setUnread(unread map[string]int64) {
 	for _, end := range s.Ends {
@@ -142,7 +158,7 @@ func summarize(entries []entry) []*summary {
 		}
 		if e.Path == "" {
 			if e.Backlog == nil || !hasScope[s] { // a backlog may be of an earlier run
-				s.scope = e.scope
+				s.scope, s.every = e.scope, e.Every
 			}
 			hasScope[s] = true
 			continue
