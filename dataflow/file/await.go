@@ -67,6 +67,7 @@ func (a *awaited) set(what string, isMissing bool) {
 		a.done = a.site.Idle(what)
 	}
 	if isFirst && isMissing {
-		a.site.Log.Warn("waits", "for", what+"; there is none yet, so check the path if there should be")
+		a.site.Log.Warn("waits", "for", what+"; there is none yet, so check the path if there should be. "+
+			container.EmptyMeanwhile)
 	}
 }

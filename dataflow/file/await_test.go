@@ -36,7 +36,8 @@ func TestFollowSaysWhatItAwaits(t *testing.T) {
 		}
 		appendTo(t, filepath.Join(dir, "app.log"), "\n")
 		splitsOf(t, s, 1)
-		if awaited != "" || strings.Count(log.String(), s.path) != 1 {
+		if awaited != "" || strings.Count(log.String(), s.path) != 1 ||
+			!strings.Contains(log.String(), "the input counts as empty") {
 			t.Errorf("%q with a record: waits for %q, and has logged %q", name, awaited, &log)
 		}
 	}

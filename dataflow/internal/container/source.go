@@ -306,8 +306,8 @@ func (s *Source) Splits(ctx context.Context) ([]operator.Split, error) {
 	if len(files) == 0 && !s.Grows() {
 		return nil, s.errEmpty()
 	} else if len(files) == 0 && isFirst && !l.IsPartial {
-		log.Warn("there is nothing to read yet; the place is a key or a directory, and not a pattern", "place",
-			s.Store.String())
+		log.Warn("there is nothing to read yet; the place is a key or a directory, and not a pattern. "+EmptyMeanwhile,
+			"place", s.Store.String())
 	}
 	listed := make(map[File][]operator.Split, len(files))
 	splits = added
@@ -321,6 +321,9 @@ func (s *Source) Splits(ctx context.Context) ([]operator.Split, error) {
 	}
 	return s.noteListing(listed, splits, began, l.IsPartial), nil
 }
+
+// EmptyMeanwhile ends the warning of a source that follows its files and has none. A backfill does not wait for them.
+const EmptyMeanwhile = "Meanwhile the input counts as empty, so a sink that deletes other rows may empty its table"
 
 func (s *Source) errEmpty() error {
 	return operator.Permanent(fmt.Errorf("read %v: there is nothing to read; names that begin with a dot or an "+
