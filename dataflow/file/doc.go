@@ -117,6 +117,7 @@
 //   - If a file is removed, or a link now leads to another file, the source reads the old file to
 //     its end.
 //   - If a file is restored from a backup, with another inode, reading continues.
+//   - If a file is written over in place, its new text is read from the start.
 //
 // If text is gone before it was read, and no copy appears within [Settle], the loss is handled by
 // [dataflow.OnError]; by default the flow fails. The source logs the following, and counts each

@@ -148,7 +148,7 @@ func (r *reader) atEnd() error {
 	}
 	r.restarts = false
 	r.Restart()
-	r.input.at = split.Position{} // its hashes are of the old text, whose end may be that of the new one, too
+	r.input.at = split.Position{} // its hashes describe the old text, which may be as long as the new one
 	return nil
 }
 

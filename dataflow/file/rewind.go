@@ -10,8 +10,8 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// CheckRewind returns an error if a file of the checkpoint is gone, has shrunk or has been rotated, or if the source has
-// forgotten one. A file may have been rewritten, as when it gets a column.
+// CheckRewind returns an error if a file of the checkpoint is gone, has shrunk or has been rotated, or if the source
+// has forgotten one. A file may have been rewritten, as when it gets a column.
 func (s *source) CheckRewind(_ context.Context, positions []operator.Committed) error {
 	if s.path == standard {
 		return errors.New("standard input cannot be read again")

@@ -23,7 +23,7 @@ func TestRewindAfterForgetting(t *testing.T) {
 		noError(t, os.Remove(filepath.Join(dir, name)))
 		for range 15 {
 			p.advance(clock, 10*time.Minute)
-			// The positions are those of the latest checkpoint without the forgotten splits, and without new ones.
+			// This checkpoint lacks the forgotten splits, and has no new ones yet.
 			if err := p.source.CheckRewind(t.Context(), p.durable); err == nil {
 				t.Fatalf("%d splits can be read again without %s", len(p.durable), name)
 			}

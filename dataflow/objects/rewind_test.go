@@ -35,7 +35,8 @@ func TestRewindAfterForgetting(t *testing.T) {
 		}
 
 		for _, key := range []string{"in/a", "in/b"} {
-			if err := library(t, b.Store).RemoveObject(t.Context(), b.Name, key, minio.RemoveObjectOptions{}); err != nil {
+			err := library(t, b.Store).RemoveObject(t.Context(), b.Name, key, minio.RemoveObjectOptions{})
+			if err != nil {
 				t.Fatal(err)
 			}
 			for round := range 8 {

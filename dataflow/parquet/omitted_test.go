@@ -19,6 +19,7 @@ type (
 func (s stamp) MarshalText() ([]byte, error)  { return []byte(s.text), nil }
 func (s *stamp) UnmarshalText(b []byte) error { s.text = string(b); return nil }
 func (l level) MarshalText() ([]byte, error)  { return fmt.Append(nil, int(l)), nil }
+func (l *level) UnmarshalText(b []byte) error { _, err := fmt.Sscan(string(b), l); return err }
 
 // wantOmitted builds a flow that reads and writes T as Parquet and CSV. Each of the steps must warn of the fields.
 func wantOmitted[T any](t *testing.T, fields ...string) {

@@ -158,7 +158,7 @@ func (w *shapeWalk) addFields(s *shape) {
 		}
 	}
 	for _, text := range fields.Omitted(s.typ, "parquet", kept) {
-		if !slices.Contains(w.warnings, text) { // a type may be that of several fields
+		if !slices.Contains(w.warnings, text) { // several fields may have one type
 			w.warnings = append(w.warnings, text)
 		}
 	}

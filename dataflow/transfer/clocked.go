@@ -13,7 +13,7 @@ import (
 // versions that were sent at the same time.
 //
 // If a content is uploaded twice with another one between, its version may be made of chunks of both uploads, and its
-// span then encloses that of the other. But the later upload has each chunk, so some chunk comes twice. That shrinks the
+// span then encloses the other span. But the later upload has each chunk, so some chunk comes twice. That shrinks the
 // span to its end. If the other content has been stored by then, the chunk begins a new version, which is pending.
 // Wherever the modification time overrules a later chunk, the log has a warning.
 

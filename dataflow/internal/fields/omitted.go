@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Omitted returns a warning for each embedded field of a struct type that is a value of its own, such as a time or an
+// Omitted returns a warning for each embedded field of a struct type that is a single value, such as a time or an
 // amount, and yet has no column. Kept has those results of [Of] for the same key that the caller stores.
 //
 // Such a field is not refused and gets no column, because either would break the flows that have one.

@@ -12,8 +12,8 @@ import (
 // again, or it comes back after a rename. No reader would look at it any more. So the listing adds a successor: a piece
 // with another ID, under which the file is known from then on.
 
-// listSuccessor adds a successor if the file of a piece that has ended has unread text. P is what the listing has found
-// of the file. It returns the ID under which the file is listed.
+// listSuccessor adds a successor if the file of a piece that has ended has unread text. P describes the file as it is
+// now. It returns the ID under which the file is listed.
 func (f *Files) listSuccessor(p split.Piece, ended entry) (string, operator.Unlisted) {
 	p.Round = max(f.registry.nextRound(p), ended.piece.Round+1) // the file may have had another path
 	if isWrittenOver := p.Round > ended.piece.Round+1; !isWrittenOver {
@@ -34,7 +34,7 @@ func (f *Files) listSuccessor(p split.Piece, ended entry) (string, operator.Unli
 	return id, nil
 }
 
-// findUnread returns the offset from which a file has text that the reader of a piece has not read.
+// findUnread returns the offset of the unread text in the file of a piece that has ended, if there is any.
 func (f *Files) findUnread(p split.Piece, ended entry) (from int64, ok bool, err error) {
 	read, size := fingerprintAt(ended.position), f.inspected[p.Path].info.Size()
 	if p.Modified == ended.piece.Modified || read.isEmpty() {

@@ -460,7 +460,7 @@ func (t *Tail) FromStart() (text.Input, error) {
 // the position, or is nil if the position has not changed.
 func (t *Tail) Describe(p *split.Position, last []byte) {
 	if t.restarts && p.Pos == 0 {
-		return // the size and the sample are still those of the old text
+		return // the size and the sample still describe the old text
 	}
 	p.Size = max(p.Pos, t.size)
 	if n := min(p.Pos, split.SampleBytes); int64(len(t.head)) >= n {

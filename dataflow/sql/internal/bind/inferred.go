@@ -44,7 +44,7 @@ func (all inferences) of(columns []expr.ID) (found []*connector.Inference) {
 	return found
 }
 
-// Inferences returns the reasons for the inferred types that an error involves. Those of mixed columns come first,
+// Inferences returns the reasons for the inferred types that an error involves. Mixed columns come first,
 // because one of their cells is the likely cause.
 func (c *Catalog) Inferences(err *fault.Error) []*connector.Inference {
 	var mixed, others []*connector.Inference

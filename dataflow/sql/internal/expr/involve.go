@@ -24,7 +24,7 @@ func Involve(operands ...*Expr) {
 	panic(thrown)
 }
 
-// TypeSources returns the columns from which a result may have got its type t: those that reach it through its operands
+// TypeSources returns the columns from which a result may have got its type t. They reach it through its operands
 // without a change of kind, as through coalesce and max. An array counts as its elements.
 func TypeSources(t row.Type, operands ...*Expr) (columns []ID) {
 	for _, e := range operands {
