@@ -47,7 +47,8 @@ func TestRewindAfterForgetting(t *testing.T) {
 			}
 			d.start("")
 		}
-		if d.settle("at last", all); len(d.durable) != 2 {
+		d.settle("at last", all)
+		if len(d.durable) != 2 {
 			t.Errorf("got %d splits, want an object and the trace", len(d.durable))
 		}
 	})
