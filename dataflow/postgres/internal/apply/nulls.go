@@ -79,17 +79,26 @@ func (p *Plan) upsertWithNulls(changes string) string {
 		fmt.Sprintf(" WHERE NOT EXISTS (SELECT FROM %s t WHERE %s)", p.Table.SQL, p.hasKey("s"))
 }
 
-// withUpdate returns a further query of WITH, which copies columns from the changes s to the rows t that match.
+// withUpdate returns [Plan.updateFrom] as a further query of WITH.
 func (p *Plan) withUpdate(match string) string {
+	if update := p.updateFrom(match); update != "" {
+		return ", u AS (" + update + ") "
+	}
+	return " "
+}
+
+// updateFrom returns the statement that copies columns from the changes s to the rows t that match, or "" if an update
+// sets none.
+func (p *Plan) updateFrom(match string) string {
 	var set, values []string
 	for _, i := range p.updated() {
 		value := fmt.Sprint("s.c", i)
 		set, values = append(set, p.columns[i].SQL+" = "+value), append(values, value)
 	}
 	if set == nil {
-		return " "
+		return ""
 	}
-	return fmt.Sprintf(", u AS (UPDATE %s t SET %s FROM s WHERE %s) ", p.Table.SQL, strings.Join(set, ", "),
+	return fmt.Sprintf("UPDATE %s t SET %s FROM s WHERE %s", p.Table.SQL, strings.Join(set, ", "),
 		match+p.ifDifferent(" AND ", values))
 }
 

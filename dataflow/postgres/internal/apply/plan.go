@@ -26,6 +26,7 @@ type Plan struct {
 	keys     int
 	key      []keyColumn
 	isParent bool // it takes changes, and a foreign key refers to it
+	takesIDs bool // it takes changes, and the defaults of a new row may use a sequence
 	slot     int
 	nulls    uint64    // a bit for each column that is NULL in the keys that the statements are for
 	hashings []hashing // of the key's columns; nil unless it is hashed
@@ -72,6 +73,9 @@ func newPlan(ctx context.Context, conn *pgx.Conn, l Layout, slot int) (*Plan, er
 		return p, nil
 	}
 	if err := p.describeKey(ctx, conn, l.KeyTypes); err != nil {
+		return nil, err
+	}
+	if err := p.describeDefaults(ctx, conn); err != nil {
 		return nil, err
 	}
 	if l.IsDerived {
@@ -178,8 +182,12 @@ func (p *Plan) planUpsert(changes string) {
 	if len(set) > 0 {
 		onConflict = "UPDATE SET " + strings.Join(set, ", ") + p.ifDifferent(" WHERE ", values)
 	}
-	p.upsert = p.insertFrom(changes) + fmt.Sprintf(" s WHERE NOT deletes AND num_nulls(%s) = 0 ORDER BY %[1]s "+
-		"ON CONFLICT (%s) DO %s", p.stagedKey(), schema.List(p.columns[:p.keys]), onConflict)
+	insert := p.insertFrom(changes) + fmt.Sprintf(" s WHERE NOT deletes AND num_nulls(%s) = 0", p.stagedKey())
+	if p.takesIDs {
+		insert = p.insertMissing(changes)
+	}
+	p.upsert = fmt.Sprintf("%s ORDER BY %s ON CONFLICT (%s) DO %s", insert, p.stagedKey(),
+		schema.List(p.columns[:p.keys]), onConflict)
 }
 
 // updated returns the indexes of the columns that an update sets. A derived key may get another form, as from
