@@ -16,7 +16,7 @@ type dialect struct {
 	exactly          string          // the format for a column of text that compares by its bytes
 	tableOptions     string          // of a new table
 	idType           string          // for the keys of the ledger and the spill
-	types            map[kind]string // of new columns
+	types            map[kind]string // of new columns, unless their modifiers select another one
 	mostArguments    int             // in a statement
 
 	// greet sets up a new connection.
@@ -40,6 +40,13 @@ type server struct {
 	mostBytes int    // of a record
 	limit     string // ends the error for a larger one
 	warning   string
+
+	// These are for new tables of MySQL.
+	collation       string // in which only equal texts are equal
+	innoDB          innoDB
+	needsPrimaryKey bool
+
+	descriptions map[string]description // of the tables that the connection has upserted into
 }
 
 // quote quotes a name. SQLite would take a missing column in double quotes for a text.
@@ -55,15 +62,4 @@ func (d *dialect) list(names []string) string {
 
 func (d *dialect) create(table, columns string) string {
 	return "CREATE TABLE IF NOT EXISTS " + table + " (" + columns + ")" + d.tableOptions
-}
-
-// typeOf returns the type of a new column.
-func (s *server) typeOf(k kind, isKey bool) string {
-	switch {
-	case isKey && (k == text || k == document || k == decimal):
-		return s.keyText
-	case isKey && k == blob && s.isMySQL:
-		return "VARBINARY(255)"
-	}
-	return s.types[k]
 }

@@ -15,5 +15,13 @@
 // maps become JSON. A time is written in UTC, or for a column of dates as the day in its own zone.
 //
 // The database may round numbers and times to the precision of their column, but never those of a key: a key that its
-// column cannot hold exactly is refused.
+// column cannot hold exactly is refused. A string is a key for a DECIMAL only in the form with the column's scale,
+// because "1.5" and "1.50" would be two keys of the flow.
+//
+// # New tables
+//
+// A column that the sink creates has the size of its field's type, such as SMALLINT for an int16 in MySQL. A Valuer's
+// column suits what its zero value returns. A type that is written as text and has a method Float64, such as
+// [math/big.Int] or [encoding/json.Number], is a decimal. In MySQL, the strings of a key share the 3,072 bytes of its
+// index.
 package sqldb

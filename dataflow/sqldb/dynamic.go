@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unsafe"
 
@@ -49,12 +50,12 @@ func (d Dynamic[R]) WriteTable(t dataflow.Table[R, R], name string, to Target, o
 func newDynamicSink(g *dataflow.Graph, name string, to Target, t dynamic.Table) *sink {
 	var key, row []field
 	for i, c := range t.Columns {
-		base, _, _ := strings.Cut(c.TypeSQL, "(")
+		base, modifiers, _ := strings.Cut(c.TypeSQL, "(")
 		if strings.HasSuffix(c.TypeSQL, "]") {
 			base = "array"
 		}
 		isKey := slices.Contains(t.Key, i)
-		f := cellField(c, base, i, isKey)
+		f := cellField(c, cellType(base, modifiers), i, isKey)
 		if !isKey {
 			row = append(row, f)
 			continue
@@ -68,21 +69,32 @@ func newDynamicSink(g *dataflow.Graph, name string, to Target, t dynamic.Table) 
 	return newSink(g, name, to, key, row)
 }
 
-// cellKinds has the types of SQL that are not written as text.
-var cellKinds = map[string]kind{
-	"boolean": integer, "smallint": integer, "integer": integer, "bigint": integer, "real": float,
-	"double precision": float, "numeric": decimal, "bytea": blob, "jsonb": document, "date": date,
-	"timestamp": instant, "timestamptz": instant,
-	"timestamp with time zone": instant, "timestamp without time zone": instant,
+// cellTypes has the types of SQL that are not plain text, as they are without modifiers.
+var cellTypes = map[string]dataType{
+	"boolean": {kind: boolean}, "smallint": {kind: integer, size: 2}, "integer": {kind: integer, size: 4},
+	"bigint": {kind: integer, size: 8}, "oid": {kind: unsigned, size: 4}, "real": {kind: float, size: 4},
+	"double precision": {kind: float, size: 8}, "numeric": {kind: decimal},
+	"varchar": {kind: text}, "character": {kind: paddedText}, "uuid": {kind: uuid}, "bytea": {kind: blob},
+	"jsonb": {kind: document}, "date": {kind: date}, "time": {kind: clock, size: microseconds},
+	"timestamp": {kind: instant, size: microseconds}, "timestamptz": {kind: instant, size: microseconds},
 }
 
-func cellField(c dynamic.Column, base string, index int, isKey bool) field {
-	f := field{
-		name: c.Name, isExact: true, path: fmt.Sprintf("the value of %q", c.Name), kind: cellKinds[base],
-		isNull: !c.NotNull,
+// cellType returns the type for the parts of a name such as numeric(10,2) before and after its first parenthesis.
+func cellType(base, modifiers string) dataType {
+	t, ok := cellTypes[base]
+	if !ok {
+		return dataType{kind: text}
 	}
-	if f.kind == other {
-		f.kind = text
+	if modifiers != "" {
+		t.size, t.scale = parseModifiers(modifiers)
+	}
+	return t
+}
+
+func cellField(c dynamic.Column, t dataType, index int, isKey bool) field {
+	f := field{
+		name: c.Name, isExact: true, path: fmt.Sprintf("the value of %q", c.Name), dataType: t, isNull: !c.NotNull,
+		hasRounded: new(atomic.Bool),
 	}
 	f.get = func(cells unsafe.Pointer) (reflect.Value, error) {
 		text, ok := c.Append(nil, (*(*[]string)(cells))[index])
@@ -98,9 +110,9 @@ func cellField(c dynamic.Column, base string, index int, isKey bool) field {
 // parseCell returns the value for a text as PostgreSQL prints it.
 func parseCell(s string, k kind, isKey bool) (any, error) {
 	switch {
-	case k == integer && (s == "t" || s == "f"):
+	case k == boolean:
 		return s == "t", nil
-	case k == integer:
+	case k == integer || k == unsigned:
 		return strconv.ParseInt(s, 10, 64)
 	case k == float:
 		return strconv.ParseFloat(s, 64)

@@ -6,10 +6,12 @@ import (
 	"encoding"
 	"errors"
 	"fmt"
+	"math/big"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unsafe"
 
@@ -18,12 +20,14 @@ import (
 
 // A field is the part of a key or a row that stands for a column.
 type field struct {
-	name    string // empty for a whole value, whose column the table decides
-	isExact bool   // name is that of the column
-	path    string // for errors
-	kind    kind   // of a new column
-	isNull  bool   // it may be NULL
-	get     func(record unsafe.Pointer) (reflect.Value, error)
+	name     string // empty for a whole value, whose column the table decides
+	isExact  bool   // name is that of the column
+	path     string // for errors
+	dataType        // of a new column
+	isNull   bool   // it may be NULL
+	get      func(record unsafe.Pointer) (reflect.Value, error)
+
+	hasRounded *atomic.Bool // its column has rounded a value, and the log says so
 }
 
 var (
@@ -84,36 +88,72 @@ func hasTime(t reflect.Type) bool {
 }
 
 func fieldAt(t reflect.Type, offset uintptr, path string) field {
-	f := field{path: path, get: func(record unsafe.Pointer) (reflect.Value, error) {
+	f := field{path: path, hasRounded: new(atomic.Bool)}
+	f.get = func(record unsafe.Pointer) (reflect.Value, error) {
 		return reflect.NewAt(t, unsafe.Add(record, offset)).Elem(), nil
-	}}
-	f.kind, f.isNull = kindOf(t)
+	}
+	f.dataType, f.isNull = dataTypeOf(t)
 	return f
 }
 
-// kindOf returns the kind of column that suits a type, and whether that has a value for NULL.
-func kindOf(t reflect.Type) (_ kind, isNull bool) {
+// microseconds is the number of digits of a second in a time whose type does not declare them.
+const microseconds = 6
+
+// dataTypeOf returns the type of column that suits a type, and whether that has a value for NULL.
+func dataTypeOf(t reflect.Type) (_ dataType, isNull bool) {
 	switch zero, p := reflect.Zero(t), reflect.PointerTo(t); {
 	case t.Kind() == reflect.Pointer:
-		k, _ := kindOf(t.Elem())
-		return k, true
+		element, _ := dataTypeOf(t.Elem())
+		return element, true
 	case fields.IsNull(t):
-		k, _ := kindOf(t.Field(0).Type)
-		return k, true
+		element, _ := dataTypeOf(t.Field(0).Type)
+		return element, true
 	case t == timeType, t == reflect.TypeFor[KeyTime]():
-		return instant, false
+		return dataType{kind: instant, size: microseconds}, false
 	case p.Implements(valuer), p.Implements(textMarshaler), t.Kind() == reflect.String:
-		return text, t.Kind() != reflect.String
-	case zero.CanInt(), t.Kind() == reflect.Bool:
-		return integer, false
+		return encodedTypeOf(t), t.Kind() != reflect.String
+	case t.Kind() == reflect.Bool:
+		return dataType{kind: boolean}, false
+	case t.Kind() == reflect.Int: // the table must not depend on the platform
+		return dataType{kind: integer, size: 8}, false
+	case t.Kind() == reflect.Uint:
+		return dataType{kind: unsigned, size: 8}, false
+	case zero.CanInt():
+		return dataType{kind: integer, size: int(t.Size())}, false
 	case zero.CanUint():
-		return unsigned, false
+		return dataType{kind: unsigned, size: int(t.Size())}, false
 	case zero.CanFloat():
-		return float, false
+		return dataType{kind: float, size: int(t.Size())}, false
+	case isBytes(t) && t.Kind() == reflect.Array:
+		return dataType{kind: blob, size: t.Len()}, false
 	case isBytes(t):
-		return blob, t.Kind() == reflect.Slice
+		return dataType{kind: blob}, true
 	}
-	return document, true
+	return dataType{kind: document}, true
+}
+
+// encodedTypeOf is dataTypeOf for a string, a Valuer or a TextMarshaler. The zero value of a Valuer shows the type of
+// its values. A text is a decimal if its type has a method Float64, as those of the libraries for decimals have.
+func encodedTypeOf(t reflect.Type) dataType {
+	switch value := zeroValueOf(t); value.(type) {
+	case bool, int64, float64, time.Time:
+		sample, _ := dataTypeOf(reflect.TypeOf(value))
+		return sample
+	}
+	_, isNumber := reflect.PointerTo(t).MethodByName("Float64")
+	if isNumber && t != reflect.TypeFor[big.Rat]() { // that is written as 1/3
+		return dataType{kind: decimal}
+	}
+	return dataType{kind: text}
+}
+
+// zeroValueOf returns what the method Value returns for the zero value of a type, or nil.
+func zeroValueOf(t reflect.Type) (value driver.Value) {
+	defer func() { _ = recover() }() // the zero value need not be valid
+	if v, ok := reflect.New(t).Interface().(driver.Valuer); ok {
+		value, _ = v.Value()
+	}
+	return value
 }
 
 func isBytes(t reflect.Type) bool {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -20,10 +19,10 @@ var mysql = &dialect{
 	begin: "START TRANSACTION", forUpdate: " FOR UPDATE",
 	insert: "INSERT", ignore: " ON DUPLICATE KEY UPDATE id = id",
 	exactly:      "CAST(CONVERT(%s USING utf8mb4) AS BINARY)",
-	tableOptions: " ENGINE = InnoDB CHARACTER SET utf8mb4", idType: "VARBINARY(1000)",
+	tableOptions: " ENGINE = InnoDB ROW_FORMAT = DYNAMIC CHARACTER SET utf8mb4", idType: "VARBINARY(1000)",
 	types: map[kind]string{
-		integer: "BIGINT", unsigned: "BIGINT UNSIGNED", decimal: "DECIMAL(65,30)", float: "DOUBLE", text: "LONGTEXT",
-		document: "JSON", blob: "LONGBLOB", instant: "DATETIME(6)", date: "DATE",
+		boolean: "BOOLEAN", float: "DOUBLE", text: "LONGTEXT", paddedText: "LONGTEXT", document: "JSON",
+		uuid: "CHAR(36) CHARACTER SET ascii", blob: "LONGBLOB", date: "DATE",
 	},
 	mostArguments: 10_000,
 
@@ -37,15 +36,18 @@ const mysqlSession = `SET NAMES utf8mb4, time_zone = '+00:00', autocommit = 1, c
 	sql_mode = 'STRICT_ALL_TABLES,NO_ZERO_DATE,NO_ZERO_IN_DATE,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION',
 	sql_safe_updates = 0, innodb_lock_wait_timeout = 3, lock_wait_timeout = 3, wait_timeout = 30`
 
+// mysqlSettings has comments that only MariaDB or only MySQL executes, because each lacks the other's variable.
+const mysqlSettings = `SELECT VERSION(), DATABASE(), @@max_allowed_packet, @@innodb_flush_log_at_trx_commit,
+	@@innodb_page_size, 0 /*M! + @@innodb_force_primary_key */ /*!80013 + @@sql_require_primary_key */`
+
 func greetMySQL(ctx context.Context, c *conn) error {
 	if err := c.exec(ctx, mysqlSession); err != nil {
 		return err
 	}
 	var version string
 	var database sql.NullString
-	var packet, flushes int
-	err := c.query(ctx, "SELECT VERSION(), DATABASE(), @@max_allowed_packet, @@innodb_flush_log_at_trx_commit", nil,
-		nil, &version, &database, &packet, &flushes)
+	var packet, flushes, page int
+	err := c.query(ctx, mysqlSettings, nil, nil, &version, &database, &packet, &flushes, &page, &c.needsPrimaryKey)
 	switch {
 	case err != nil:
 		return err
@@ -54,10 +56,11 @@ func greetMySQL(ctx context.Context, c *conn) error {
 	case packet < 4<<20: // too little for a piece
 		return operator.Permanent(errors.New("the server's max_allowed_packet is below 4 MiB; raise it"))
 	}
-	c.keyText = "VARCHAR(255) COLLATE utf8mb4_0900_bin"
+	c.collation, c.innoDB = "utf8mb4_0900_bin", innoDB{pageBytes: page, mostKeyParts: 16, offPageBytes: 41}
 	if strings.Contains(version, "MariaDB") {
-		c.keyText = "VARCHAR(255) COLLATE utf8mb4_nopad_bin"
+		c.collation, c.innoDB = "utf8mb4_nopad_bin", innoDB{pageBytes: page, mostKeyParts: 32, offPageBytes: 21}
 	}
+	c.keyText, c.descriptions = c.typeOf(dataType{kind: text}, true), map[string]description{}
 	// A driver that puts arguments into the statement may double their size. Its own limit is 64 MiB.
 	c.mostBytes, c.limit = min(packet, 64<<20)/2-64<<10, ", about half of the server's max_allowed_packet"
 	if flushes == 0 || flushes == 2 {
@@ -82,14 +85,15 @@ func describeMySQL(ctx context.Context, c *conn, name string) (t table, _ error)
 	}
 
 	var columnName, typeName, index string
-	var isNull, hasDefault bool
+	var isNull, hasDefault, isAutomatic bool
 	err = c.query(ctx, `SELECT column_name, column_type, is_nullable = 'YES',
-		COALESCE(column_default, 'NULL') <> 'NULL' OR extra <> '' FROM information_schema.columns`+where+
-		" ORDER BY ordinal_position", args, func() {
+		COALESCE(column_default, 'NULL') <> 'NULL' OR extra <> '',
+		extra LIKE '%auto_increment%' OR COALESCE(column_default, '') LIKE '%nextval(%'
+		FROM information_schema.columns`+where+" ORDER BY ordinal_position", args, func() {
 		next := c.column(columnName, typeName)
-		next.hasDefault, next.isNeeded = hasDefault, !hasDefault && !isNull
+		next.hasDefault, next.isNeeded, next.isAutomatic = hasDefault, !hasDefault && !isNull, isAutomatic
 		t.columns = append(t.columns, next)
-	}, &columnName, &typeName, &isNull, &hasDefault)
+	}, &columnName, &typeName, &isNull, &hasDefault, &isAutomatic)
 	if err != nil {
 		return t, err
 	}
@@ -112,19 +116,20 @@ func describeMySQL(ctx context.Context, c *conn, name string) (t table, _ error)
 }
 
 var (
-	// mysqlType matches the name of a type and its size.
-	mysqlType  = regexp.MustCompile(`^(?:tiny|small|medium|big|long)?(\w*)(?:\((\d+))?`)
+	// mysqlType matches the name of a type, and the rest after a parenthesis.
+	mysqlType  = regexp.MustCompile(`^(?:tiny|small|medium|big|long)?(\w*)(?:\((.*))?`)
 	mysqlKinds = map[string]kind{
 		"int": integer, "bit": integer, "decimal": decimal, "double": float, "float": float, "varchar": text,
 		"text": text, "char": paddedText, "enum": label, "uuid": uuid, "json": document, "varbinary": blob,
 		"blob": blob, "binary": paddedBlob, "datetime": instant, "timestamp": instant, "date": date, "time": clock,
+		"boolean": integer,
 	}
 )
 
 func columnOfMySQL(name, typeName string) column {
 	match := mysqlType.FindStringSubmatch(strings.ToLower(typeName))
-	c := column{name: name, typeName: typeName, kind: mysqlKinds[match[1]]}
-	c.size, _ = strconv.Atoi(match[2])
+	c := column{name: name, typeName: typeName, dataType: dataType{kind: mysqlKinds[match[1]]}}
+	c.size, c.scale = parseModifiers(match[2])
 	if match[1] == "float" {
 		c.size = 4 // it rounds
 	}

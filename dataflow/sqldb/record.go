@@ -8,6 +8,8 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"strings"
+	"unicode/utf8"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -25,6 +27,8 @@ type layout struct {
 type slot struct {
 	Name       string `json:"name"`
 	IsCollated bool   `json:"collated,omitempty"` // different texts may be equal in it
+	IsDecimal  bool   `json:"decimal,omitempty"`  // it is a DECIMAL of MySQL in the key
+	Scale      int    `json:"scale,omitempty"`    // of such a column
 }
 
 func (l layout) names() (all []string) {
@@ -61,6 +65,9 @@ type encoder struct {
 	server   *server
 	layout   layout
 	key, row []cell
+
+	warnings []string          // about the table, for the start
+	warn     func(text string) // logs one about a record
 }
 
 const (
@@ -82,7 +89,11 @@ func (e *encoder) add(f field, c column, isKey bool) error {
 	switch i := slices.Index(e.layout.names(), c.name); {
 	case i < 0:
 		isCollated := c.kind == text || c.kind == paddedText || c.kind == label || !e.server.isMySQL
-		e.layout.Columns = append(e.layout.Columns, slot{c.name, isKey && isCollated})
+		added := slot{Name: c.name, IsCollated: isKey && isCollated}
+		if isKey && c.kind == decimal {
+			added.IsDecimal, added.Scale = true, c.scale
+		}
+		e.layout.Columns = append(e.layout.Columns, added)
 	case i < len(e.key) && !isKey:
 		next.repeat = &e.key[i]
 	default:
@@ -115,7 +126,7 @@ func (e *encoder) append(dst []byte, key, row unsafe.Pointer) ([]byte, error) {
 	dst[start] = isRow
 	for i := range e.row {
 		c := &e.row[i]
-		arg, err := e.argument(c, row, false)
+		arg, err := e.argument(c, row, c.repeat != nil && c.column.takesNumbers())
 		if err != nil {
 			return dst, err
 		}
@@ -139,21 +150,68 @@ func (e *encoder) argument(c *cell, record unsafe.Pointer, isKey bool) (arg any,
 	if err == nil {
 		value, err = plain(v, c.column.kind)
 	}
+	isExact := false
 	if err == nil {
-		arg, err = e.server.convert(value, c.column)
+		arg, isExact, err = c.convert(e.server.dialect, value, isKey)
 	}
 	switch {
-	case err != nil || !isKey:
-	case arg == nil:
+	case err != nil:
+	case isKey && arg == nil:
 		err = errNullKey
-	case !c.column.holds(value, arg):
-		err = fmt.Errorf("the type %s does not hold the key exactly, so other keys could share its row; shorten or "+
-			"round the key, or use a type such as %s", c.column.typeName, e.server.typeOf(c.field.kind, true))
+	case isKey && !isExact:
+		err = e.inexactKey(c, arg)
+	case !isExact:
+		e.warnOfRounding(c)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s for column %s: %w", c.field.path, c.column.name, err)
 	}
 	return arg, nil
+}
+
+// convert returns the argument for a plain value of the cell, and whether the column stores it exactly.
+func (c *cell) convert(d *dialect, value any, isKey bool) (arg any, isExact bool, err error) {
+	if n, ok := c.numeralOf(d, value, isKey); ok {
+		return d.convertNumeral(n, c.column)
+	}
+	switch s, isString := value.(string); {
+	case isString && c.field.kind == decimal && c.column.takesNumbers():
+		arg, err = d.convertSpecial(s, c.column)
+	case isString && c.field.kind == paddedText && c.column.kind == paddedText: // both ignore the padding
+		arg, err = d.convert(strings.TrimRight(s, " "), c.column)
+	default:
+		arg, err = d.convert(value, c.column)
+	}
+	if isKey {
+		return arg, c.column.holds(value, arg), err
+	}
+	return arg, !d.isMySQL || !c.isRounded(value), err
+}
+
+// inexactKey returns the error for the argument of a key that its column would change.
+func (e *encoder) inexactKey(c *cell, arg any) error {
+	length, to := 0, c.column
+	switch v := arg.(type) {
+	case string:
+		length = utf8.RuneCountInString(v)
+	case []byte:
+		length = len(v)
+	}
+	remedy := "shorten or round the key, or use a type such as " + e.server.typeOf(c.field.dataType, true)
+	switch {
+	case (to.isText() || to.kind == blob) && !to.hasRoom(length):
+		return fmt.Errorf("the key has the length %d, and the type %s holds %d; use a hash of it as the key, or widen "+
+			"the column within the %d bytes of an index", length, to.typeName, to.size, e.server.innoDB.mostKeyBytes())
+	case c.field.kind == text && (to.kind == decimal || to.kind == numeric):
+		remedy = fmt.Sprintf("write each number in the form of %s, or use a type such as %s",
+			numeral{whole: "1"}.format(to.scale), e.server.keyText)
+	case to.kind == decimal:
+		remedy = fmt.Sprintf("round the key to %d decimals, or give the column a larger scale", to.scale)
+	case c.field.kind == decimal && !e.server.isMySQL:
+		remedy = "round the key to 15 digits, or write it as text to a column of type TEXT"
+	}
+	return fmt.Errorf("the type %s does not hold the key exactly, so other keys could share its row; %s",
+		to.typeName, remedy)
 }
 
 func appendValue(dst []byte, arg any) []byte {

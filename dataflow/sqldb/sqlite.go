@@ -17,8 +17,9 @@ var sqlite = &dialect{
 	insert: "INSERT OR ABORT", ignore: " ON CONFLICT DO NOTHING",
 	exactly: "%s COLLATE BINARY", idType: "TEXT",
 	types: map[kind]string{
-		integer: "INTEGER", unsigned: "INTEGER", decimal: "TEXT", float: "REAL", text: "TEXT", document: "TEXT",
-		blob: "BLOB", instant: "DATETIME", date: "DATE",
+		boolean: "BOOLEAN", integer: "INTEGER", unsigned: "INTEGER", decimal: "NUMERIC", float: "REAL", text: "TEXT",
+		paddedText: "TEXT", uuid: "TEXT", document: "TEXT", blob: "BLOB", instant: "DATETIME", date: "DATE",
+		clock: "TEXT",
 	},
 	mostArguments: 500,
 
@@ -29,7 +30,7 @@ var sqlite = &dialect{
 const sqliteFile = "SELECT file FROM pragma_database_list WHERE name = 'main'"
 
 func greetSQLite(ctx context.Context, c *conn) error {
-	c.keyText, c.mostBytes = "TEXT COLLATE BINARY", 512<<20
+	c.keyText, c.mostBytes, c.descriptions = "TEXT COLLATE BINARY", 512<<20, map[string]description{}
 	// With less than EXTRA, a power cut may undo a commit.
 	for _, pragma := range []string{"PRAGMA busy_timeout = 1000", "PRAGMA synchronous = EXTRA"} {
 		if err := c.exec(ctx, pragma); err != nil {
@@ -62,18 +63,28 @@ func describeSQLite(ctx context.Context, c *conn, name string) (t table, _ error
 		return t, operator.Permanent(fmt.Errorf("%s is a view or a virtual table; write to a plain one", name))
 	}
 
+	var source string
+	err = c.query(ctx, `SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND sql IS NOT NULL
+		ORDER BY type <> 'table'`, args, func() { t.source = append(t.source, source) }, &source)
+	if err != nil {
+		return t, err
+	}
+	// No pragma shows the keyword. If it is only part of a name, the sink looks up IDs without need.
+	hasCounter := t.source != nil && strings.Contains(strings.ToUpper(t.source[0]), "AUTOINCREMENT")
+
 	var columnName, typeName, index string
-	var isNotNull, hasDefault, isPrimary bool
-	err = c.query(ctx, `SELECT name, type, "notnull", pk > 0, dflt_value IS NOT NULL OR
+	var isNotNull, hasDefault, isPrimary, isRowID bool
+	err = c.query(ctx, `SELECT name, type, "notnull", pk > 0, dflt_value IS NOT NULL,
 		pk > 0 AND NOT EXISTS (SELECT 1 FROM pragma_index_list(?) WHERE origin = 'pk') FROM pragma_table_info(?)`,
 		[]any{name, name}, func() {
 			next := c.column(columnName, typeName)
-			next.hasDefault, next.isNeeded = hasDefault, isNotNull && !hasDefault
+			next.hasDefault, next.isAutomatic = hasDefault || isRowID, isRowID && hasCounter
+			next.isNeeded = isNotNull && !next.hasDefault
 			t.columns = append(t.columns, next)
 			if isPrimary {
 				t.primary = append(t.primary, columnName)
 			}
-		}, &columnName, &typeName, &isNotNull, &isPrimary, &hasDefault)
+		}, &columnName, &typeName, &isNotNull, &isPrimary, &hasDefault, &isRowID)
 	if err != nil {
 		return t, err
 	}
@@ -94,7 +105,7 @@ func describeSQLite(ctx context.Context, c *conn, name string) (t table, _ error
 
 // columnOfSQLite follows SQLite's rules for the affinity of a type.
 func columnOfSQLite(name, typeName string) column {
-	c, upper := column{name: name, typeName: typeName, kind: numeric}, strings.ToUpper(typeName)
+	c, upper := column{name: name, typeName: typeName}, strings.ToUpper(typeName)
 	has := func(part string) bool { return strings.Contains(upper, part) }
 	switch {
 	case has("INT"):
@@ -109,6 +120,10 @@ func columnOfSQLite(name, typeName string) column {
 		c.kind = float
 	case upper == "DATE":
 		c.kind = date
+	default:
+		_, modifiers, _ := strings.Cut(typeName, "(")
+		_, c.scale = parseModifiers(modifiers)
+		c.kind = numeric
 	}
 	return c
 }

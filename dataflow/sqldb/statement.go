@@ -19,8 +19,7 @@ func (w *writer) attempt(ctx context.Context, records []record) (refusal, err er
 	if err := w.exec(ctx, "SAVEPOINT records"); err != nil {
 		return nil, err
 	}
-	statement, args := w.statement(records)
-	changed, err := w.change(ctx, statement, args)
+	changed, err := w.apply(ctx, records)
 	isUpsert := w.layout.Keys > 0 && !records[0].isDeletion()
 	switch class := classOf(err); {
 	case class == collided && isUpsert, err == nil && isUpsert && !w.isMySQL && changed < int64(len(records)):
@@ -42,38 +41,84 @@ func (w *writer) attempt(ctx context.Context, records []record) (refusal, err er
 	return refusal, nil
 }
 
+// apply runs the statements for records of one kind, and returns the number of rows that they have changed.
+func (w *writer) apply(ctx context.Context, records []record) (changed int64, _ error) {
+	if w.layout.Keys > 0 && !records[0].isDeletion() {
+		automatic, err := w.automaticColumns(ctx)
+		if err != nil {
+			return 0, err
+		}
+		if automatic != nil {
+			return w.upsertKeepingIDs(ctx, records, automatic)
+		}
+	}
+	statement, args := w.statement(records)
+	return w.change(ctx, statement, args)
+}
+
 // statement returns the statement for records of one kind, and its arguments.
 func (w *writer) statement(records []record) (_ string, args []any) {
-	l := w.layout
-	repeat := func(part, separator string, n int) string { return strings.Repeat(separator+part, n)[len(separator):] }
-	if !records[0].isDeletion() {
-		for _, r := range records {
-			args = append(args, r.values()...)
-		}
-		statement := fmt.Sprintf("%s INTO %s (%s) VALUES %s", w.insert, w.quote(l.Table), w.list(l.names()),
-			repeat("("+repeat("?", ", ", len(l.Columns))+")", ", ", len(records)))
-		if l.Keys > 0 {
-			statement += w.upsert(w.dialect, l)
-		}
-		return statement, args
-	}
-
-	// The plain comparison finds a row by the index, and the exact one spares that of another key.
-	var same []string
-	for _, c := range l.Columns[:l.Keys] {
-		same = append(same, w.quote(c.Name)+" = ?")
-		if c.IsCollated {
-			same = append(same, fmt.Sprintf(w.exactly, w.quote(c.Name))+" = ?")
-		}
+	if records[0].isDeletion() {
+		where := repeat(w.keyCondition(), " OR ", len(records))
+		return "DELETE FROM " + w.quote(w.layout.Table) + " WHERE " + where, w.keyArguments(records)
 	}
 	for _, r := range records {
-		for i, value := range r.values() {
+		args = append(args, r.values()...)
+	}
+	return w.insertion(w.layout.names(), len(records)), args
+}
+
+// insertion returns the statement that inserts or upserts rows with some columns.
+func (w *writer) insertion(columns []string, rows int) string {
+	statement := fmt.Sprintf("%s INTO %s (%s) VALUES %s", w.insert, w.quote(w.layout.Table), w.list(columns),
+		repeat("("+repeat("?", ", ", len(columns))+")", ", ", rows))
+	if w.layout.Keys > 0 {
+		statement += w.upsert(w.dialect, w.layout)
+	}
+	return statement
+}
+
+// keyCondition returns the condition that a row has exactly the key in some arguments. The plain comparison finds a row
+// by the index, and the exact one spares that of another key.
+func (w *writer) keyCondition() string {
+	var same []string
+	for _, c := range w.layout.Columns[:w.layout.Keys] {
+		name, value := w.quote(c.Name), "?"
+		if c.IsDecimal { // MySQL may compare it with a text as two floats
+			value = fmt.Sprintf("CAST(? AS DECIMAL(%d,%d))", mostPrecision, c.Scale)
+		}
+		same = append(same, name+" = "+value)
+		if c.IsCollated {
+			same = append(same, w.isExactly(name))
+		}
+	}
+	return strings.Join(same, " AND ")
+}
+
+// isExactly returns the condition that a column has the bytes of an argument, unless it has no text. A migration may
+// have made it one of numbers, which print differently.
+func (d *dialect) isExactly(column string) string {
+	if d.isMySQL {
+		return fmt.Sprintf("(%s = ? OR CHARSET(%s) = 'binary')", fmt.Sprintf(d.exactly, column), column)
+	}
+	// With COLLATE in the terms of an OR, SQLite would scan the table.
+	return fmt.Sprintf("(CAST(%s AS BLOB) = CAST(? AS BLOB) OR typeof(%[1]s) <> 'text')", column)
+}
+
+// keyArguments returns the arguments of [writer.keyCondition] for each record.
+func (w *writer) keyArguments(records []record) (args []any) {
+	for _, r := range records {
+		for i, value := range r.values()[:w.layout.Keys] {
 			args = append(args, value)
-			if l.Columns[i].IsCollated {
+			if w.layout.Columns[i].IsCollated {
 				args = append(args, value)
 			}
 		}
 	}
-	where := repeat(strings.Join(same, " AND "), " OR ", len(records))
-	return "DELETE FROM " + w.quote(l.Table) + " WHERE " + where, args
+	return args
+}
+
+// repeat joins n copies of a part.
+func repeat(part, separator string, n int) string {
+	return strings.Repeat(separator+part, n)[len(separator):]
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -13,43 +14,72 @@ type table struct {
 	primary  []string   // the columns of the primary key
 	unique   [][]string // those of each unique index, and of the primary key
 	referrer string     // a table with a foreign key to this one
+	source   []string   // in SQLite, the statements that have created it, and then its indexes and triggers
+
+	// These are for a table that is still to be created.
+	warnings []string
+	obstacle error // why the server cannot have it
 }
 
 // A column is a column of a table.
 type column struct {
 	name, typeName string
-	kind           kind
-	size           int  // see the kinds; 0 for no limit
-	isNeeded       bool // a new row must set it
-	hasDefault     bool
+	dataType
+	isNeeded    bool // a new row must set it
+	hasDefault  bool
+	isAutomatic bool // its default uses up an ID, even in an upsert that updates
+}
+
+// A dataType is the type of a column or a field.
+type dataType struct {
+	kind  kind
+	size  int // see the kinds; 0 for no limit
+	scale int // the digits of a decimal after its point
+}
+
+// isText reports whether a new column of the type has characters, and may have a length.
+func (t dataType) isText() bool { return t.kind == text || t.kind == paddedText || t.kind == document }
+
+// parseModifiers returns the numbers in the end of a type's name, such as "10, 2) unsigned". A missing one is 0.
+func parseModifiers(s string) (size, scale int) {
+	s, _, _ = strings.Cut(s, ")")
+	first, second, _ := strings.Cut(s, ",")
+	size, _ = strconv.Atoi(strings.TrimSpace(first))
+	scale, _ = strconv.Atoi(strings.TrimSpace(second))
+	return size, scale
 }
 
 // A kind is a class of column types that treat values alike.
 type kind int
 
 const (
-	other    kind = iota
-	integer       // of any size
-	unsigned      // only for new columns
-	decimal
-	float
-	text       // of size characters
-	paddedText // it drops trailing spaces
-	label      // of an ENUM
-	uuid       // of MariaDB
+	other      kind = iota
+	boolean         // only for fields
+	integer         // in a field, of size bytes
+	unsigned        // the same, and only for fields
+	decimal         // of size digits
+	float           // of size bytes, if these are 4
+	text            // of size characters
+	paddedText      // it drops trailing spaces
+	label           // of an ENUM
+	uuid
 	document   // JSON
-	blob
+	blob       // of at most size bytes
 	paddedBlob // of exactly size bytes
 	instant    // with size digits of a second
 	date
-	clock       // a time of the day
+	clock       // a time of the day, with size digits of a second
 	numeric     // SQLite stores a text as a number if it looks like one
 	unconverted // SQLite stores any value as it is
 )
 
 // match returns the encoder for the sink's records in a table. Its errors have the statements that mend the table.
 func (s *sink) match(d *server, t table) (*encoder, error) {
+	if t.obstacle != nil {
+		return nil, t.obstacle
+	}
 	e := &encoder{server: d, layout: layout{Table: s.target.Table, Keys: len(s.key)}}
+	e.warn = func(text string) { s.site.Log.Warn(text) }
 	var errs []error
 	for i, f := range slices.Concat(s.key, s.row) {
 		c, err := e.columnOf(f, t, i < len(s.key))
@@ -73,6 +103,10 @@ func (s *sink) match(d *server, t table) (*encoder, error) {
 		return nil, fmt.Errorf("it has no unique index on the key; run: CREATE UNIQUE INDEX %s ON %s (%s)",
 			d.quote(s.target.Table+"_key"), name, d.list(key))
 	}
+	for _, text := range t.warnings {
+		e.warnings = append(e.warnings, "table "+s.target.Table+": "+text)
+	}
+	e.warnings = append(e.warnings, e.textWarnings(t)...)
 	return e, nil
 }
 
@@ -103,29 +137,5 @@ func (e *encoder) columnOf(f field, t table, isKey bool) (column, error) {
 	}
 	d := e.server
 	return column{}, fmt.Errorf("%s has no column; leave it out, or run: ALTER TABLE %s ADD COLUMN %s %s",
-		f.path, d.quote(e.layout.Table), d.quote(f.columnName()), d.typeOf(f.kind, isKey))
-}
-
-// definition returns the statement that creates the sink's table, and the table that it makes.
-func (s *sink) definition(d *server) (statement string, t table) {
-	var parts []string
-	for i, f := range slices.Concat(s.key, s.row) {
-		isKey := i < len(s.key)
-		if !isKey && f.name != "" && slices.ContainsFunc(t.columns[:len(s.key)], f.matches) {
-			continue
-		}
-		name, typeName := f.columnName(), d.typeOf(f.kind, isKey)
-		t.columns = append(t.columns, d.column(name, typeName))
-		if isKey {
-			t.primary = append(t.primary, name)
-		}
-		if isKey || !f.isNull {
-			typeName += " NOT NULL"
-		}
-		parts = append(parts, d.quote(name)+" "+typeName)
-	}
-	if s.key != nil {
-		parts, t.unique = append(parts, "PRIMARY KEY ("+d.list(t.primary)+")"), [][]string{t.primary}
-	}
-	return d.create(d.quote(s.target.Table), strings.Join(parts, ", ")), t
+		f.path, d.quote(e.layout.Table), d.quote(f.columnName()), d.typeOf(f.dataType, isKey))
 }

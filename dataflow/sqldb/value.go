@@ -115,6 +115,9 @@ func (d *dialect) convert(value any, c column) (any, error) {
 		if math.IsNaN(v) || math.IsInf(v, 0) && d.isMySQL {
 			return nil, errors.New("the number is not finite; write NULL instead")
 		}
+		if c.kind == float && c.size == 4 && math.Abs(float64(float32(v))) == math.MaxFloat32 {
+			return float64(float32(v)), nil // its shortest form is beyond the range
+		}
 		if c.kind == integer && v != math.Trunc(v) {
 			return nil, errors.New("the number has a fraction; round it, or use a column of type DOUBLE")
 		}
@@ -146,7 +149,10 @@ func (d *dialect) formatTime(t time.Time, c column) (any, error) {
 	return t.UTC().Format("2006-01-02 15:04:05.999999999"), nil
 }
 
-var canonicalUUID = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+var (
+	canonicalUUID  = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+	canonicalClock = regexp.MustCompile(`^\d\d:\d\d:\d\d(\.\d*[1-9])?$`)
+)
 
 // holds reports whether a column stores a plain value, whose argument is arg, in a form that it gives to no other
 // value of the same type. A key must be held, because the database compares keys only after it has converted them.
@@ -164,19 +170,24 @@ func (c column) holds(value, arg any) bool {
 	case float64:
 		return c.kind == float && c.size == 0 || c.kind == numeric || c.kind == unconverted
 	case []byte:
-		return c.kind == blob || c.kind == paddedBlob && len(v) == c.size || c.kind == unconverted
+		return c.kind == blob && c.hasRoom(len(v)) || c.kind == paddedBlob && len(v) == c.size || c.kind == unconverted
 	case string:
 		return c.holdsText(v)
 	}
 	return false
 }
 
+func (c column) hasRoom(length int) bool { return c.size == 0 || length <= c.size }
+
 func (c column) holdsText(s string) bool {
 	switch c.kind {
 	case text: // spaces beyond the size are cut off without an error
-		return c.size == 0 || utf8.RuneCountInString(s) <= c.size
+		return c.hasRoom(utf8.RuneCountInString(s))
 	case paddedText:
-		return !strings.HasSuffix(s, " ")
+		return !strings.HasSuffix(s, " ") && c.hasRoom(utf8.RuneCountInString(s))
+	case clock:
+		_, fraction, _ := strings.Cut(s, ".")
+		return canonicalClock.MatchString(s) && len(fraction) <= c.size
 	case label:
 		return strings.Contains(c.typeName, "'"+strings.ReplaceAll(s, "'", "''")+"'")
 	case uuid:

@@ -69,7 +69,7 @@ func testDriver(p *place, driver, dsn string) {
 	await(totals, "rome1,Rome2")
 	p.add("sales.csv", "Rome,1.500\nOslo,2.0\n")
 	await(totals, "Oslo1,rome1")
-	await("SELECT group_concat(concat(price, ':', n) ORDER BY n) FROM prices", "2:2,1.5:3")
+	await("SELECT group_concat(concat(price = 2, price = 1.5, ':', n) ORDER BY n) FROM prices", "10:2,01:3")
 	p.must(p.stop())
 	p.refuses(start("", "2 - 1 OR count(*) > 2"), "must get all rows again")
 	p.must(start(", others = 'delete'", "2 - 1 OR count(*) > 2"))
