@@ -81,6 +81,9 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 	if err == nil && c.warning != "" {
 		site.Log.Warn(c.warning)
 	}
+	if err == nil {
+		s.encoder.warnOfTable(func(text string) { site.Log.Warn(text) })
+	}
 	return err
 }
 
@@ -121,6 +124,7 @@ func (s *sink) Check(ctx context.Context, t operator.Trial) error {
 		if c.warning != "" && t.Warn != nil {
 			t.Warn(c.warning)
 		}
+		encoder.warnOfTable(t.Warn)
 		e := entry{id: entryID(t.State, t.Step)}
 		found, err := c.describe(ctx, c, ledger)
 		if err == nil && found.columns != nil {
