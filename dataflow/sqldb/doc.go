@@ -20,8 +20,8 @@
 //
 // # New tables
 //
-// A column that the sink creates has the size of its field's type, such as SMALLINT for an int16 in MySQL. A Valuer's
-// column suits what its zero value returns. A type that is written as text and has a method Float64, such as
-// [math/big.Int] or [encoding/json.Number], is a decimal. In MySQL, the strings of a key share the 3,072 bytes of its
-// index.
+// A column that the sink creates has the size of its field's type, such as SMALLINT for an int16 in MySQL. For a
+// Valuer, the result of Value on its zero value selects the type. A type that is written as text and has a method
+// Float64, such as [math/big.Int] or [encoding/json.Number], is a decimal. In MySQL, the strings of a key share the
+// 3,072 bytes of its index.
 package sqldb

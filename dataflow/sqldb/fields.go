@@ -133,7 +133,7 @@ func dataTypeOf(t reflect.Type) (_ dataType, isNull bool) {
 }
 
 // encodedTypeOf is dataTypeOf for a string, a Valuer or a TextMarshaler. The zero value of a Valuer shows the type of
-// its values. A text is a decimal if its type has a method Float64, as those of the libraries for decimals have.
+// its values. A text is a decimal if its type has a method Float64, as in the common decimal libraries.
 func encodedTypeOf(t reflect.Type) dataType {
 	switch value := zeroValueOf(t); value.(type) {
 	case bool, int64, float64, time.Time:
@@ -147,7 +147,7 @@ func encodedTypeOf(t reflect.Type) dataType {
 	return dataType{kind: text}
 }
 
-// zeroValueOf returns what the method Value returns for the zero value of a type, or nil.
+// zeroValueOf returns the result of the method Value on a type's zero value, or nil.
 func zeroValueOf(t reflect.Type) (value driver.Value) {
 	defer func() { _ = recover() }() // the zero value need not be valid
 	if v, ok := reflect.New(t).Interface().(driver.Valuer); ok {

@@ -19,14 +19,14 @@ const (
 	bytesOfCharacter = 4   // in utf8mb4
 )
 
-// leastKeyBytes is what a text without a declared length gets in a key before any declared length is cut.
+// leastKeyBytes is the share of a key for a text without a length, below which declared lengths are cut.
 const leastKeyBytes = 64 * bytesOfCharacter
 
 // innoDB has the limits of a server's tables.
 type innoDB struct {
 	pageBytes    int
 	mostKeyParts int
-	offPageBytes int // what CREATE TABLE counts for a column whose values may leave the page
+	offPageBytes int // the size that CREATE TABLE assumes for a column whose values may leave the page
 }
 
 // mostKeyBytes is 3,072 with the default size of pages.
@@ -44,7 +44,7 @@ func decimalInMySQL(t dataType) (precision, scale int) {
 	return min(max(t.size-t.scale, 0)+scale, mostPrecision), scale
 }
 
-// fit changes the lengths of columns so that the server takes their table. The first ones are those of the key.
+// fit changes the lengths of columns so that the server takes their table. The key columns come first.
 // The warnings name the columns that cannot hold all values of their declared types.
 func (db innoDB) fit(columns []draft, keys int) (warnings []string, _ error) {
 	if keys > db.mostKeyParts {

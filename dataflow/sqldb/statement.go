@@ -79,7 +79,7 @@ func (w *writer) insertion(columns []string, rows int) string {
 }
 
 // keyCondition returns the condition that a row has exactly the key in some arguments. The plain comparison finds a row
-// by the index, and the exact one spares that of another key.
+// by the index, and the exact one spares the row of another key.
 func (w *writer) keyCondition() string {
 	var same []string
 	for _, c := range w.layout.Columns[:w.layout.Keys] {

@@ -15,7 +15,7 @@ import (
 // others reach the INSERT. That keeps its ON CONFLICT, for a row that another session inserts meanwhile.
 
 // findSequences reports whether one of the columns $2 of the table $1 is an identity, or has a default that uses a
-// sequence or calls a function of the user, which may do so. The default may be that of a domain.
+// sequence or calls a function of the user, which may do so. The default may come from a domain.
 const findSequences = `
 SELECT EXISTS (
 	SELECT FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = atttypid

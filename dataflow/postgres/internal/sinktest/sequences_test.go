@@ -12,7 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/pgtest"
 )
 
-// TestUpdatesTakeNoIDs updates rows in backfills, also beside a refused update, for which the statement is halved.
+// TestUpdatesTakeNoIDs updates rows in backfills, including one whose statement is halved for a refused update.
 func TestUpdatesTakeNoIDs(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t, `CREATE EXTENSION citext; CREATE SEQUENCE shared; CREATE SEQUENCE hidden;

@@ -153,7 +153,7 @@ func TestCreatedTypes(t *testing.T) {
 	})
 }
 
-// TestModifiersAsInPostgreSQL compares the tables that a sink creates with those that the server makes of the queries.
+// TestModifiersAsInPostgreSQL compares the columns of created tables with the results of CREATE TABLE AS.
 func TestModifiersAsInPostgreSQL(t *testing.T) {
 	t.Parallel()
 	p, db := newPlace(t), pgserver.Database(t)
