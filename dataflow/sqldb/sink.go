@@ -96,7 +96,7 @@ func (s *sink) inspect(ctx context.Context, c *conn) (e *encoder, creation strin
 	}
 	if t.columns == nil {
 		creation, t = s.definition(&server)
-		if !s.target.Create {
+		if !s.target.Create && t.obstacle == nil { // match reports that
 			return nil, "", operator.Permanent(fmt.Errorf("the database %s has no table %s that the user may see; "+
 				"set %s, or run: %s", s.target.Database.DSN, s.target.Table, remedy.Say("Target.Create"), creation))
 		}
