@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A reload brings back the rows of a step that has [plan.Step.Reloads] and another version. An [operator.Rereader]
@@ -58,7 +59,7 @@ func consumers(g *plan.Graph, step int) (n int) {
 func (f *filler) withoutReloads(all []Refusal) (left []Refusal) {
 	for _, r := range all {
 		if err := f.gone[r.Step]; err != nil {
-			r.Err = fmt.Errorf("%w: %w; to read the rows that are left, give the table another name", r.Err, err)
+			r.Err = fmt.Errorf("%w: %w; to read the rows that are left, %s", r.Err, err, remedy.Say(remedy.StartAnew))
 		}
 		if f.reloadOf(f.graph.Step(r.Step)) == nil {
 			left = append(left, r)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
@@ -76,12 +77,12 @@ func TestChangedColumnsAreReadAgain(t *testing.T) {
 			psql(`CREATE TABLE t (id int PRIMARY KEY, at timestamptz DEFAULT now(), shop int, a int, b int);
 				CREATE TABLE shops (shop int PRIMARY KEY); INSERT INTO shops VALUES (1);
 				CREATE TABLE totals (shop int PRIMARY KEY, total numeric)`)
-			start := func(columns, query string) error {
-				return p.start(fmt.Sprintf(`
+			script := func(columns, query string) string {
+				return fmt.Sprintf(`
 					CREATE TABLE t (id int PRIMARY KEY, at timestamptz, shop int, %s) WITH (connector = %s);
 					CREATE TABLE shops (shop int PRIMARY KEY) WITH (%s);
 					CREATE TABLE totals WITH (%[3]s, key = 'shop', others = 'delete') AS %s`,
-					columns, source.options, `connector = 'postgres', url = '@$DIR/url'`, query))
+					columns, source.options, `connector = 'postgres', url = '@$DIR/url'`, query)
 			}
 
 			for i, v := range versions[:long.Cases(2, 2, len(versions))] {
@@ -91,14 +92,22 @@ func TestChangedColumnsAreReadAgain(t *testing.T) {
 					source.add(id, psql(fmt.Sprint(`SELECT to_json(t) FROM t WHERE id = `, id)))
 				}
 				query := "SELECT shop, sum(" + v.sum + ") AS total FROM t JOIN shops USING (shop) GROUP BY 1"
-				p.must(start(v.columns, query))
+				p.must(p.start(script(v.columns, query)))
 				p.await(func() string { return psql("TABLE totals") }, psql(query))
 				p.must(p.stop())
 			}
 			if source.lose != nil {
 				source.lose()
-				err := start("b bigint", "SELECT shop, sum(b) AS total FROM t JOIN shops USING (shop) GROUP BY 1")
-				p.refuses(err, "t/rows", "rows that are left")
+				changed := script("b bigint", "SELECT shop, sum(b) AS total FROM t JOIN shops USING (shop) GROUP BY 1")
+				p.refuses(p.start(changed), "t/rows", "rows that are left", "another name", "-drop-state")
+
+				renamed := strings.NewReplacer("TABLE t ", "TABLE u ", "FROM t ", "FROM u ").Replace(changed)
+				job, err := cluster.Start(p.Context(), p.flow(renamed), nil,
+					cluster.Config{State: p.dir + "/state", DropState: true})
+				p.must(err)
+				p.job = job
+				t.Cleanup(func() { job.Wait() })
+				p.await(func() string { return psql("SELECT bool_and(total % 100 = 0) FROM totals") }, "t")
 			}
 		})
 	}
