@@ -182,9 +182,18 @@ func (c *conn) limited(ctx context.Context, f func(context.Context) error) error
 			c.patience *= 2
 		}
 		return failure{err, away}
+	case c.isMySQL && isRebuilt(err):
+		return failure{err, locked}
 	default:
 		return failure{err, c.classify(err)}
 	}
+}
+
+// isRebuilt reports whether an error of MySQL says that a table is newer than the snapshot of the transaction.
+func isRebuilt(err error) bool {
+	const tableDefinitionChanged = 1412
+	number := fieldOf(err, "Number")
+	return number.IsValid() && number.CanUint() && number.Uint() == tableDefinitionChanged
 }
 
 func (c *conn) exec(ctx context.Context, statement string, args ...any) error {

@@ -38,7 +38,7 @@ type Target struct {
 	// Key is the column for the keys of [WriteTable], unless they are structs. The default is that of the primary key.
 	Key string
 	// Others says what [WriteTable] does with rows that the flow's table lacks, when it writes all rows. The default
-	// keeps them the first time, and refuses to write all rows a second time.
+	// keeps them the first time, and refuses to write all rows a second time unless the table is empty.
 	Others OtherRows
 	// Create lets the sink create the table if it is missing.
 	Create bool
@@ -49,8 +49,8 @@ type OtherRows int
 
 // The choices.
 const (
-	// DeleteOthers empties the table in the transaction that writes the first result of the flow, or that of a fill.
-	// It is for a table to which only the sink writes, and to which no foreign key refers.
+	// DeleteOthers deletes the rows in the transaction that writes the first result of the flow, or ends a fill. It
+	// is for a table to which only the sink adds rows. Rows with a NULL in the key stay.
 	DeleteOthers OtherRows = iota + 1
 	// KeepOthers keeps the rows, also those that the sink has written and that the flow's table has lost meanwhile.
 	KeepOthers

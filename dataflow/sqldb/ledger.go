@@ -2,6 +2,7 @@ package sqldb
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -21,7 +22,42 @@ type entry struct {
 	exists     bool
 	checkpoint uint64
 	fill       int64  // the latest fill whose rows have begun
-	layout     string // of the latest rows
+	layout     layout // of the latest rows; zero if all are still to come
+	note       note
+}
+
+func (e entry) hasRows() bool { return len(e.layout.Columns) > 0 }
+
+// A note is the part of an entry that has no column, because the user may be unable to add one. It is stored within the
+// layout. Release 0.6.0 ignores it, and its next commit removes it.
+type note struct {
+	Job     string `json:"job,omitempty"` // as in [operator.Job]
+	Variant string `json:"variant,omitempty"`
+	Phase   phase  `json:"phase,omitempty"`
+	Sample  sample `json:"sample,omitzero"`
+}
+
+// A phase says how far the latest fill has come.
+type phase string
+
+const (
+	filled  phase = ""
+	filling phase = "filling"
+	listing phase = "listing" // it is filling, and lists its keys for a sweep
+)
+
+// notedLayout is the JSON in the column layout.
+type notedLayout struct {
+	layout
+	Note note `json:"note,omitzero"`
+}
+
+// decode sets the layout and the note.
+func (e *entry) decode(text string) {
+	var stored notedLayout
+	if json.Unmarshal([]byte(text), &stored) == nil {
+		e.layout, e.note = stored.layout, stored.Note
+	}
 }
 
 func entryID(state, step string) string { return state + "/" + step }
@@ -53,9 +89,10 @@ func createOwnTables(ctx context.Context, c *conn) error {
 
 // readEntry returns an entry, which need not exist. Suffix ends the query.
 func readEntry(ctx context.Context, c *conn, id, suffix string) (entry, error) {
-	e := entry{id: id}
+	e, text := entry{id: id}, ""
 	err := c.query(ctx, "SELECT checkpoint, fill, COALESCE(layout, '') FROM "+ledger+" WHERE id = ?"+suffix, []any{id},
-		func() { e.exists = true }, &e.checkpoint, &e.fill, &e.layout)
+		func() { e.exists = true }, &e.checkpoint, &e.fill, &text)
+	e.decode(text)
 	return e, err
 }
 
@@ -72,8 +109,12 @@ func lockEntry(ctx context.Context, c *conn, id, table string) (entry, error) {
 }
 
 func (e entry) store(ctx context.Context, c *conn, table string) error {
+	var text []byte
+	if e.hasRows() {
+		text, _ = json.Marshal(notedLayout{e.layout, e.note}) // it has only plain values
+	}
 	return c.exec(ctx, "UPDATE "+ledger+" SET target = ?, checkpoint = ?, fill = ?, layout = ? WHERE id = ?",
-		table, int64(e.checkpoint), e.fill, e.layout, e.id)
+		table, int64(e.checkpoint), e.fill, string(text), e.id)
 }
 
 // ahead returns the error for a flow that resumes from a checkpoint before the committed one, or nil if the user has
@@ -98,27 +139,45 @@ type receipt struct {
 	conn       *conn // that has committed it
 	id         string
 	checkpoint uint64
+	// watched is today's layout if the sink keeps a table, and no fill is due.
+	watched *layout
+	creates bool // the sink creates a missing table
 }
 
-// isLost reports whether the ledger has gone back since. An outage is left to the next call, and to commits. It does
-// not wait for a commit under way, which reads the ledger itself, and may outlast the session that has the job's lock.
-func (r *receipt) isLost(ctx context.Context) bool {
-	if !r.conn.mu.TryLock() {
-		return false
+// check returns an error if the ledger has gone back since, or the table has been replaced. An outage is left to the
+// next call, and to commits. It does not wait for a commit under way, which makes the same checks, and may outlast the
+// session that has the job's lock.
+func (r *receipt) check(ctx context.Context, table string) (loss error) {
+	c := r.conn
+	if !c.mu.TryLock() {
+		return nil
 	}
-	defer r.conn.mu.Unlock()
+	defer c.mu.Unlock()
 
-	var e entry
-	err := r.conn.tryLocked(ctx, func() (err error) {
-		if e, err = readEntry(ctx, r.conn, r.id, ""); err != nil {
-			if found, problem := r.conn.describe(ctx, r.conn, ledger); problem == nil && found.columns == nil {
-				return nil
+	isMissing := func(table string) bool {
+		found, err := c.describe(ctx, c, table)
+		return err == nil && found.columns == nil
+	}
+	_ = c.tryLocked(ctx, func() error {
+		e, err := readEntry(ctx, c, r.id, "")
+		switch {
+		case err != nil && !isMissing(ledger):
+			return err
+		case e.checkpoint < r.checkpoint:
+			loss = errors.New(lacks(table, r.checkpoint))
+		case r.watched != nil && e.hasRows():
+			// A migration may have dropped the table only for a moment.
+			if err = compareSample(ctx, c, e, *r.watched); differs(err) && (r.creates || !isMissing(table)) {
+				loss = err
 			}
 		}
 		return err
 	})
-	return err == nil && e.checkpoint < r.checkpoint
+	return loss
 }
+
+// differs reports whether an error says that the sink needs a fill.
+func differs(err error) bool { return errors.As(err, new(operator.Differs)) }
 
 func lacks(table string, lost uint64) string {
 	return fmt.Sprintf("table %s lacks the output of checkpoint %d: it was dropped, or its database was restored from "+
@@ -152,13 +211,21 @@ func (s *sink) admit(e entry, t turn) error {
 	case e.checkpoint < t.previous:
 		return operator.Differs(lacks(table, t.previous))
 	case s.replaces() && !t.isFirstResult && (e.checkpoint == 0 || e.fill == 0 && t.fill.ID == 0):
-		// The table has never been emptied, and may have rows that this step has written under another name.
+		// The table has never been swept, and may have rows that this step has written under another name.
 		return operator.Differs("table " + table + " may have rows from before the sink")
-	case e.layout == "", t.fill.ID != 0 && int64(t.fill.ID) != e.fill: // all rows are still to come
+	case e.awaitsRows(t):
 		return nil
-	}
-	if was, err := parseLayout([]byte(e.layout)); err != nil || !was.covers(t.layout) {
+	case !e.layout.covers(t.layout):
 		return operator.Differs("table " + table + " is new to the sink, or gets another key or more columns")
+	case e.note.Phase != filled && t.fill.ID == 0:
+		return operator.Differs("table " + table + " lacks the end of a fill")
+	case e.note.Phase == filling && s.replaces():
+		return operator.Differs("table " + table + " was filled in part without a list of its keys")
 	}
 	return nil
+}
+
+// awaitsRows reports whether a turn or a later one has all rows of the table, whatever the target has now.
+func (e entry) awaitsRows(t turn) bool {
+	return !e.hasRows() || t.fill.ID != 0 && int64(t.fill.ID) != e.fill
 }

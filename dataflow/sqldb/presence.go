@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"database/sql"
-	"errors"
 	"fmt"
 	"time"
 
@@ -56,9 +55,11 @@ func (s *sink) occupy(ctx context.Context, isNew bool) error {
 		defer c.release()
 		for attempt.Err() == nil {
 			_ = c.try(attempt, func() error { return hold(attempt) }) // commits report an outage
-			// Without new output, no transaction would notice a lost commit.
-			if r := s.committed.Load(); r != nil && fail != nil && r.isLost(attempt) {
-				fail(operator.Unavailable(errors.New(lacks(s.target.Table, r.checkpoint))))
+			// Without new output, no transaction would notice a loss.
+			if r := s.committed.Load(); r != nil && fail != nil {
+				if loss := r.check(attempt, s.target.Table); loss != nil {
+					fail(operator.Unavailable(loss))
+				}
 			}
 			select {
 			case <-attempt.Done():

@@ -24,6 +24,7 @@ type sink struct {
 	outage         *remote.Outage
 	encoder        *encoder
 	commits, aside *conn
+	isParent       bool // a foreign key refers to a table that the sink sweeps
 
 	// Claim sets these fields, and commits use them.
 	isOpening bool   // a fill begins in this attempt, and the ledger does not know that yet
@@ -78,6 +79,13 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 		s.encoder, _, err = s.inspect(ctx, c)
 		return err
 	})
+	if err == nil && s.replaces() {
+		err = c.do(ctx, s.outage, func() error {
+			t, err := c.describe(ctx, c, s.target.Table)
+			s.isParent = t.referrer != ""
+			return err
+		})
+	}
 	if err == nil && c.warning != "" {
 		site.Log.Warn(c.warning)
 	}
@@ -101,12 +109,7 @@ func (s *sink) inspect(ctx context.Context, c *conn) (e *encoder, creation strin
 				"set %s, or run: %s", s.target.Database.DSN, s.target.Table, remedy.Say("Target.Create"), creation))
 		}
 	}
-	e, err = s.match(&server, t)
-	if err == nil && s.replaces() && t.referrer != "" {
-		err = fmt.Errorf("a fill would empty it, but a foreign key of %s refers to it; drop that, or use %s",
-			t.referrer, remedy.Say("sqldb.KeepOthers"))
-	}
-	if err != nil {
+	if e, err = s.match(&server, t); err != nil {
 		return nil, "", operator.Permanent(fmt.Errorf("table %s: %w", s.target.Table, err))
 	}
 	return e, creation, nil
@@ -143,10 +146,12 @@ func (s *sink) Check(ctx context.Context, t operator.Trial) error {
 		if err != nil {
 			return err
 		}
-		if creation != "" && s.key != nil {
-			e = entry{id: e.id}
+		if t.Restored == 0 && t.Warn != nil && found.columns != nil && creation == "" {
+			if err := s.warnOfEarlierState(ctx, c, t.Site(), t.Warn); err != nil {
+				return err
+			}
 		}
-		err = s.judge(t, e, encoder.layout)
+		err = s.judgeTable(ctx, c, t, e, encoder.layout, creation == "")
 		if errors.As(err, new(*operator.LostOutput)) {
 			return operator.Permanent(err)
 		}
@@ -154,12 +159,35 @@ func (s *sink) Check(ctx context.Context, t operator.Trial) error {
 	}))
 }
 
-// judge compares a checkpoint with the sink's entry.
-func (s *sink) judge(t operator.Trial, e entry, today layout) error {
+// judgeTable compares a checkpoint with the sink's entry, and that with the table.
+func (s *sink) judgeTable(ctx context.Context, c *conn, t operator.Trial, e entry, today layout, exists bool) error {
+	if s.key == nil {
+		return s.judge(t, e, today, false)
+	}
+	// The rows in a checkpoint of another version of the flow may be other rows, too.
+	mayAddOthers := len(t.Tokens) > 0 && e.checkpoint < t.Restored && !t.IsRepeated
+	hasNoOthers := t.IsFilled && s.target.Others == 0 && !mayAddOthers
+	if !exists {
+		return s.judge(t, entry{id: e.id}, today, hasNoOthers)
+	}
+	if hasNoOthers {
+		var err error
+		if hasNoOthers, err = c.isEmpty(ctx, today.Table); err != nil {
+			return err
+		}
+	}
+	if err := s.judge(t, e, today, hasNoOthers); err != nil || t.IsFilled || e.awaitsRows(turn{fill: t.Fill}) {
+		return err
+	}
+	return compareSample(ctx, c, e, today)
+}
+
+// judge compares a checkpoint with the sink's entry. A table that has no other rows needs no choice for them.
+func (s *sink) judge(t operator.Trial, e entry, today layout, hasNoOthers bool) error {
 	hasMovedOn := e.checkpoint > t.Restored && !t.IsOwner && !t.GoesBack // with another process
 	isExcused := e.isExcused(t.Restored, t.Previous, t.Consent)
 	switch isRefilled := t.IsRefilled || e.checkpoint > 0 && !hasMovedOn; {
-	case s.key != nil && t.IsFilled && isRefilled && s.target.Others == 0 && !isExcused:
+	case s.key != nil && t.IsFilled && isRefilled && s.target.Others == 0 && !isExcused && !hasNoOthers:
 		return s.undecided(t, e)
 	case s.key != nil && t.IsFilled, hasMovedOn:
 		return nil
@@ -220,6 +248,11 @@ func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
 	err = c.do(ctx, s.outage, func() error {
 		if err := s.createTarget(ctx, c); err != nil {
 			return err
+		}
+		if r.Restored == 0 {
+			if err := s.warnOfEarlierState(ctx, c, s.site, func(text string) { s.site.Log.Warn(text) }); err != nil {
+				return err
+			}
 		}
 		return c.transact(ctx, func() (err error) { // it waits for the commit of an earlier attempt
 			e, err = lockEntry(ctx, c, id, s.target.Table)

@@ -31,8 +31,8 @@ func Write[T any](s dataflow.Stream[T], name string, to Target, opts ...dataflow
 // [dataflow.EarlyResults].
 //
 // The sink is filled with all rows of t when it is added to a flow. It is filled again when t is rebuilt, when it gets
-// another table or more columns, and when the database no longer has what it has written, as after a restore. That
-// needs a choice in [Target.Others].
+// another table or more columns, and when its table is emptied, recreated or restored. Unless the table is empty,
+// that needs a choice in [Target.Others].
 //
 // K is the value of one column, or a struct with a field for each. These columns need a unique index. V is a struct
 // with a field for each column that it sets, or the value of the only other column that has no default. If V has a

@@ -3,17 +3,13 @@ package sqldb
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"slices"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 )
 
-const (
-	mostDeletions      = 100 // in a statement
-	mostPostponedBytes = 256 << 10
-)
+const mostPostponedBytes = 256 << 10
 
 // A writer writes the records of one sink in an open transaction, a piece at a time.
 type writer struct {
@@ -21,29 +17,37 @@ type writer struct {
 	site     operator.Site
 	layout   layout
 	pieces   []outbox.Piece
-	empties  bool              // it first deletes all rows
+	entry    entry             // as the transaction leaves it, but for its sample
 	reported map[position]bool // the records that a policy has got in any try of the transaction
+	sampler  *sampler
 
-	// deleted has the keys whose last change is a deletion.
-	//
-	// TODO: Bound it. It takes about 40 bytes for each deletion of a commit; sorting them would need a disk.
-	deleted map[digest]bool
+	listed   scratch // the rows that the fill has written; see sweep.go
+	sweeps   bool    // it deletes the rows that are not listed
+	isParent bool    // a foreign key refers to the table
+	isSwept  bool
+	swept    int64 // the number of rows
+
+	deleted deletedSet
+	// isHasty says that refused deletions only set isBlocked, because all can be repeated after the rows of all sinks.
+	isHasty, isBlocked bool
 	// postponed has refused changes of a table that a later change may make room for, as in a unique index.
 	postponed      []record
 	postponedBytes int
 }
 
+// newWriter returns a writer without records for the entry with an ID.
+func newWriter(c *conn, site operator.Site, l layout, id string) *writer {
+	w := &writer{
+		conn: c, site: site, layout: l, listed: newScratch("keys", id),
+		deleted: deletedSet{conn: c, recent: map[digest]bool{}, earlier: newScratch("gone", id)},
+	}
+	w.sampler = &sampler{writer: w}
+	return w
+}
+
 type position struct {
 	piece string
 	index int
-}
-
-// A digest stands for a key.
-type digest [16]byte
-
-func digestOf(r record) digest {
-	sum := sha256.Sum256(r.key())
-	return digest(sum[:])
 }
 
 // eachPiece calls f with the records of each piece. Of the changes of a key in a piece, it gets only the last.
@@ -63,10 +67,6 @@ func (w *writer) eachPiece(ctx context.Context, f func([]record) error) error {
 		}
 		if w.layout.Keys > 0 {
 			all = slices.DeleteFunc(all, func(r record) bool { return last[string(r.key())] != r.index })
-			w.postponed = slices.DeleteFunc(w.postponed, func(r record) bool {
-				_, isOutdated := last[string(r.key())]
-				return isOutdated && !r.isDeletion()
-			})
 		}
 		if err := f(all); err != nil {
 			return err
@@ -75,44 +75,100 @@ func (w *writer) eachPiece(ctx context.Context, f func([]record) error) error {
 	return nil
 }
 
-// writeDeletions deletes the rows of the keys whose last change is a deletion.
-func (w *writer) writeDeletions(ctx context.Context) error {
-	if w.layout.Keys == 0 {
-		return nil
-	}
-	w.deleted = map[digest]bool{}
-	err := w.eachPiece(ctx, func(records []record) error {
-		for _, r := range records {
-			if r.isDeletion() {
-				w.deleted[digestOf(r)] = true
-			} else if len(w.deleted) > 0 {
-				delete(w.deleted, digestOf(r))
-			}
-		}
-		return nil
-	})
-	switch {
-	case err != nil:
-		return err
-	case w.empties:
-		return w.exec(ctx, "DELETE FROM "+w.quote(w.layout.Table))
-	case len(w.deleted) == 0:
+// eachChange calls f for each piece with the deletions that are the last change of their key, or else with the rows of
+// all other keys.
+func (w *writer) eachChange(ctx context.Context, wantsDeletions bool, f func([]record) error) error {
+	if wantsDeletions && w.deleted.isEmpty() {
 		return nil
 	}
 	return w.eachPiece(ctx, func(records []record) error {
-		records = slices.DeleteFunc(records, func(r record) bool { return !r.isDeletion() || !w.deleted[digestOf(r)] })
-		return w.write(ctx, records, mostDeletions)
+		records, err := w.deleted.filter(ctx, records, wantsDeletions)
+		if err != nil {
+			return err
+		}
+		return f(records)
 	})
 }
 
-// writeRows writes the rows of all other keys.
-func (w *writer) writeRows(ctx context.Context) error {
-	return w.eachPiece(ctx, func(records []record) error {
-		records = slices.DeleteFunc(records, func(r record) bool {
-			return r.isDeletion() || len(w.deleted) > 0 && w.deleted[digestOf(r)]
-		})
-		return w.write(ctx, records, max(w.mostArguments/len(w.layout.Columns), 1))
+// makeRoom makes the deletions that the table takes, before any rows are written.
+func (w *writer) makeRoom(ctx context.Context) (err error) {
+	if w.layout.Keys == 0 {
+		return nil
+	}
+	if err := w.eachPiece(ctx, func(records []record) error { return w.deleted.update(ctx, records) }); err != nil {
+		return err
+	}
+	w.isHasty = true
+	err = w.writeDeletions(ctx)
+	w.isHasty = false
+	if err == nil && w.sweeps && !w.isParent {
+		w.isSwept, err = w.trySweep(ctx)
+	}
+	return err
+}
+
+func (w *writer) writeDeletions(ctx context.Context) error {
+	return w.eachChange(ctx, true, func(deletions []record) error {
+		w.sampler.note(deletions)
+		return w.write(ctx, deletions, mostKeys)
 	})
+}
+
+func (w *writer) writeRows(ctx context.Context) error {
+	return w.eachChange(ctx, false, func(rows []record) error {
+		if w.layout.Keys > 0 {
+			w.sampler.note(rows)
+			w.dropOutdated(rows)
+		}
+		return w.write(ctx, rows, max(w.mostArguments/len(w.layout.Columns), 1))
+	})
+}
+
+// dropOutdated forgets the postponed changes for the keys of later rows.
+func (w *writer) dropOutdated(later []record) {
+	if len(w.postponed) == 0 {
+		return
+	}
+	keys := map[string]bool{}
+	for _, r := range later {
+		keys[string(r.key())] = true
+	}
+	w.postponed = slices.DeleteFunc(w.postponed, func(r record) bool { return keys[string(r.key())] })
+}
+
+// writeRest writes the changes that had to wait for the rows of all sinks.
+func (w *writer) writeRest(ctx context.Context) error {
+	if w.isBlocked {
+		if err := w.writeDeletions(ctx); err != nil {
+			return err
+		}
+	}
+	if w.sweeps && !w.isSwept {
+		if err := w.sweep(ctx); err != nil {
+			return err
+		}
+	}
+	return w.writePostponed(ctx)
+}
+
+// finish stores the entry. It follows the changes of all sinks, which may cascade to this one's table.
+func (w *writer) finish(ctx context.Context) (err error) {
+	switch {
+	case w.sweeps:
+		err = w.listed.clear(ctx, w.conn)
+	case w.entry.note.Phase == listing:
+		err = w.listAll(ctx)
+	}
+	if err == nil && w.layout.Keys > 0 && w.entry.hasRows() {
+		w.entry.note.Sample, err = w.sampler.take(ctx)
+	}
+	if err == nil {
+		err = w.deleted.clear(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return w.entry.store(ctx, w.conn, w.layout.Table)
 }
 
 // write writes records of one kind, with a limited number in each statement.
@@ -133,6 +189,9 @@ func (w *writer) isolate(ctx context.Context, records []record) error {
 		return err
 	case len(records) > 1:
 		return w.write(ctx, records, (len(records)+1)/2)
+	case w.isHasty:
+		w.isBlocked = true
+		return nil
 	case w.layout.Keys == 0 || w.postponedBytes+len(r.data) > mostPostponedBytes:
 		return w.refuse(r, refusal)
 	default:
@@ -173,6 +232,10 @@ func (w *writer) writePostponed(ctx context.Context) error {
 // refuse passes a record to the policy once, however often its transaction is repeated.
 func (w *writer) refuse(r record, refusal error) error {
 	at := position{r.piece, r.index}
+	if r.piece == "" { // it is of a sweep
+		at.piece = w.layout.Table + "/" + string(r.key())
+		w.swept--
+	}
 	if w.reported[at] {
 		return nil
 	}
