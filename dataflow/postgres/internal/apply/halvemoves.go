@@ -17,21 +17,20 @@ func (h *halver) moveAll(ctx context.Context, w *Write) error {
 	if err := h.stageAll(ctx, w); err != nil {
 		return err
 	}
-	old, new, err := h.findVersions(ctx, *w)
+	found, err := h.findMoves(ctx, *w)
 	if err != nil {
 		return err
 	}
-	moves, leaving := p.movesBetween(old, new)
-	h.hasMoved[p] = len(moves) > 0
+	h.hasMoved[p] = false
 
-	blocked, conflict, err := h.tryMoves(ctx, w, moves)
+	blocked, conflict, err := h.tryMoves(ctx, w, found.moves)
 	if err == nil && len(blocked) > 0 {
-		_, _, err = h.tryMoves(ctx, w, leaving)
+		_, _, err = h.tryMoves(ctx, w, found.leaving)
 	}
 	for before := 0; err == nil && len(blocked) != before; {
 		before = len(blocked)
 		slices.Reverse(blocked) // a chain in which each waits for the next then takes one more round
-		blocked, conflict, err = h.tryMoves(ctx, w, blocked)
+		blocked, conflict, err = h.tryMoves(ctx, w, listOf(blocked))
 	}
 	if err == nil && len(blocked) > 0 && p.isParent { // a deletion and an insertion would succeed, but could cascade
 		err = w.Refuse(fmt.Sprint("moves-", p.Table.OID), fmt.Sprintf("update of %d rows", len(blocked)),
@@ -40,7 +39,7 @@ func (h *halver) moveAll(ctx context.Context, w *Write) error {
 	if err != nil {
 		return err
 	}
-	return h.exec(ctx, p.emptyStage())
+	return h.exec(ctx, found.drop, p.emptyStage())
 }
 
 // stageAll copies the records of a write to the stage, except those whose values do not fit their columns.
@@ -74,10 +73,11 @@ func (h *halver) stageAll(ctx context.Context, w *Write) error {
 //
 // The values that a constraint refuses will fail in their upsert, too. But a trigger may refuse only the update, and a
 // deletion with an insertion must not bypass it.
-func (h *halver) tryMoves(ctx context.Context, w *Write, all []move) (blocked []move, conflict, err error) {
+func (h *halver) tryMoves(ctx context.Context, w *Write, all moveList) (blocked []move, conflict, err error) {
 	p := w.Plan
-	for portion := range slices.Chunk(all, maxMoves) {
-		err := bisect(portion, func(some []move) error {
+	err = all(func(portion []move) error {
+		h.hasMoved[p] = true
+		return bisect(portion, func(some []move) error {
 			err := h.guarded(ctx, func() error { return h.exec(ctx, p.moving(some)) })
 			switch e, _ := errors.AsType[*pgconn.PgError](err); {
 			case len(some) > 1 || !IsRefusal(err):
@@ -88,11 +88,8 @@ func (h *halver) tryMoves(ctx context.Context, w *Write, all []move) (blocked []
 			}
 			return err
 		})
-		if err != nil {
-			return nil, nil, err
-		}
-	}
-	return blocked, conflict, nil
+	})
+	return blocked, conflict, err
 }
 
 // guarded calls f under a savepoint. After a refusal the transaction is as before.

@@ -50,22 +50,21 @@ func (p *Plan) movesBetween(old, new []*version) (moves, leaving []move) {
 
 // move makes the moves for the changes in the stage, and notes the statements that they leave nothing to do for.
 func (x *Transaction) move(ctx context.Context, w Write, t *tally) error {
-	old, new, err := x.findVersions(ctx, w)
+	found, err := x.findMoves(ctx, w)
 	if err != nil {
 		return err
 	}
-	moves, _ := w.Plan.movesBetween(old, new)
 	moved := 0
-	for some := range slices.Chunk(moves, maxMoves) {
-		err := x.query(ctx, w.Plan.moving(some), func(row [][]byte) { moved += int(numberOf(row[0])) })
-		if err != nil {
-			return err
-		}
+	err = found.moves(func(some []move) error {
+		return x.query(ctx, w.Plan.moving(some), func(row [][]byte) { moved += int(numberOf(row[0])) })
+	})
+	if err != nil {
+		return err
 	}
 	if w.Plan.Layout.IsBag { // its versions are exactly the rows to delete and to insert
-		t.isDeleted, t.isUpserted = moved == len(old), moved == len(new) && moved > 0
+		t.isDeleted, t.isUpserted = moved == found.old, moved == found.new && moved > 0
 	}
-	return nil
+	return x.exec(ctx, found.drop)
 }
 
 // isMoved is the condition that t is the old row of the move m.

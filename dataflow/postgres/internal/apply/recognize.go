@@ -77,39 +77,37 @@ type place struct {
 	ctid       string
 }
 
-// findVersions returns the rows that the changes in the stage replace or delete, and those that they bring. If there is
-// none of the first kind, it returns nothing.
-//
-// TODO: all are in memory at once, with about 150 bytes and 8 for each column. Only a change of millions of rows in one
-// commit would need portions.
-func (x *Transaction) findVersions(ctx context.Context, w Write) (old, new []*version, err error) {
-	p, query := w.Plan, ""
-	// With the weaker lock of a query, the moves could deadlock with a migration that creates an index and goes on.
-	x.queue("LOCK " + p.Table.SQL + " IN ROW EXCLUSIVE MODE")
+// withVersions returns statements with a query between two texts. The query has the rows that the changes in the stage
+// replace or delete, and their new rows. Without an old row it has nothing.
+func (x *Transaction) withVersions(w Write, before, after string) string {
+	p := w.Plan
 	if w.Replaces {
-		query = p.describeVersions(p.differences(), "SELECT FROM "+p.Table.SQL)
-	} else {
-		query = p.byIndex(p.describeVersions(x.touched(p), "SELECT FROM versions WHERE place IS NOT NULL"))
+		return before + p.describeVersions(p.differences(), "SELECT FROM "+p.Table.SQL) + after
 	}
-	classes := len(p.recognizer.indexes)
-	if !p.Layout.IsBag {
-		classes++
+	return p.byIndex(before + p.describeVersions(x.touched(p), "SELECT FROM versions WHERE place IS NOT NULL") + after)
+}
+
+// classes returns the number of classes of a version.
+func (p *Plan) classes() int {
+	if p.Layout.IsBag {
+		return len(p.recognizer.indexes)
 	}
-	err = x.query(ctx, query, func(row [][]byte) {
-		v := &version{n: int64(numberOf(row[0]))}
-		values := make([]uint64, len(row)-4)
-		for i, text := range row[4:] {
-			values[i] = numberOf(text)
-		}
-		v.classes, v.cells = values[:classes], values[classes:]
-		if row[1] == nil {
-			new = append(new, v)
-		} else {
-			v.place = place{uint32(numberOf(row[1])), uint32(numberOf(row[2])), string(row[3])}
-			old = append(old, v)
-		}
-	})
-	return old, new, err
+	return len(p.recognizer.indexes) + 1
+}
+
+// versionOf returns the version in a row of [Plan.describeVersions].
+func (p *Plan) versionOf(row [][]byte) *version {
+	values := make([]uint64, len(row)-4)
+	for i, text := range row[4:] {
+		values[i] = numberOf(text)
+	}
+	n := p.classes()
+	return &version{place: placeOf(row[1:]), n: int64(numberOf(row[0])), classes: values[:n], cells: values[n:]}
+}
+
+// placeOf returns the place in the columns part, born and place. It is zero for a new row.
+func placeOf(row [][]byte) place {
+	return place{uint32(numberOf(row[0])), uint32(numberOf(row[1])), string(row[2])}
 }
 
 // numberOf returns the bits of a bigint, or 0 for NULL.
