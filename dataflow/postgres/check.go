@@ -33,6 +33,9 @@ func (s *sink) Check(ctx context.Context, t operator.Trial) error {
 			}
 			err = ledger.Audit(ctx, conn, s.ledgerSchema(plan.Table.Schema), t.Warn)
 		}
+		if err == nil && t.Warn != nil {
+			err = s.warnOfTarget(ctx, conn, t.Site(), plan.Table, t.Warn)
+		}
 		if err != nil {
 			return err
 		}
@@ -78,9 +81,13 @@ func (c *check) run(ctx context.Context, conn *pgx.Conn) (err error) {
 	if err != nil {
 		return err
 	}
-	switch isRefilled := c.IsRefilled || c.status.Committed > 0 && !hasMovedOn; {
-	case c.sink.key != nil && c.IsFilled && isRefilled && !c.HasSameKeys && c.sink.target.Others == 0 && !c.isExcused():
-		return c.undecided()
+	isRefilled := c.IsFilled && (c.IsRefilled || c.status.Committed > 0 && !hasMovedOn)
+	if c.sink.key != nil && isRefilled && !c.HasSameKeys && c.sink.target.Others == 0 && !c.isExcused() {
+		if err := c.requireNoOthers(ctx, conn); err != nil {
+			return err
+		}
+	}
+	switch {
 	case c.sink.key != nil && c.IsFilled:
 		if _, _, err := c.tokens(ctx, conn); !isUnfit(err) {
 			return err
@@ -103,6 +110,17 @@ func (c *check) run(ctx context.Context, conn *pgx.Conn) (err error) {
 // isExcused reports whether the user has accepted the difference that causes a refill. Other rows then stay.
 func (c *check) isExcused() bool {
 	return c.status.Committed > c.Restored && c.Consent.Repeats || c.status.Committed < c.needed && c.Consent.Gaps
+}
+
+// requireNoOthers returns an error unless the table is empty, and so needs no choice for its other rows.
+func (c *check) requireNoOthers(ctx context.Context, conn *pgx.Conn) error {
+	if len(c.Tokens) > 0 && c.status.Committed < c.Restored && !c.IsRepeated { // they may be of another flow's table
+		return c.undecided()
+	}
+	if has, err := targetHasRows(ctx, conn, c.plan.Table.SQL); !has {
+		return err
+	}
+	return c.undecided()
 }
 
 // undecided returns the error for a refill without a choice for the other rows.
@@ -150,6 +168,11 @@ func (c *check) appended(ctx context.Context, conn *pgx.Conn) error {
 func (c *check) kept(ctx context.Context, conn *pgx.Conn) error {
 	if err := c.status.Difference(c.turn()); err != nil {
 		return err
+	}
+	if c.status.Target.Table == c.plan.Table.OID {
+		if err := checkTarget(ctx, conn, c.status, c.plan.Table.SQL); err != nil {
+			return err
+		}
 	}
 	if c.IsOutdated && len(c.Tokens) > 0 && c.status.Committed < c.Restored {
 		return operator.Differs("the last commit to table " + c.plan.Table.SQL + " has changes that their source has lost")

@@ -113,6 +113,9 @@ type commitPart struct {
 	isOmitted bool // see [omit]
 	isUnswept bool // the transaction must delete the rows that the fill has not written
 	swept     int64
+
+	tableOID uint32
+	storage  int64 // of that table, or 0; see [commitPart.queueStorage]
 }
 
 // plan looks up the tables.
@@ -300,7 +303,14 @@ func (c *commit) begin(ctx context.Context, conn *pgx.Conn, parts []commitPart) 
 	} else {
 		advances.Queue("SET LOCAL lock_timeout = 0")
 	}
-	return writes, conn.SendBatch(ctx, &advances).Close()
+	for i := range parts {
+		parts[i].queueStorage(&advances)
+	}
+	err = conn.SendBatch(ctx, &advances).Close()
+	for i := 0; i < len(parts) && err == nil; i++ {
+		err = parts[i].recordStorage(ctx, conn)
+	}
+	return writes, err
 }
 
 // enter is [commitPart.enter] where only the checkpoints matter.

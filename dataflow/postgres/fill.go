@@ -33,6 +33,9 @@ func (s *sink) sweeps() bool { return s.target.Others == DeleteOthers }
 // targetOf describes the table and the columns of a plan.
 func targetOf(p *apply.Plan, s ledger.Status) ledger.Target {
 	t := ledger.Target{Ledger: s.Ledger, Table: p.Table.OID, Name: p.Table.SQL}
+	if s.Target.Ledger == t.Ledger && s.Target.Table == t.Table {
+		t.Storage = s.Target.Storage
+	}
 	key, others := p.Columns()
 	for _, c := range key {
 		t.Key = append(t.Key, ledger.Column{Number: c.Number, Name: c.Name})

@@ -20,7 +20,6 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/ledger"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/rival"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
-	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
@@ -36,6 +35,7 @@ type sink struct {
 	// Start sets the other fields.
 	site    operator.Site
 	encoder *apply.Encoder
+	table   *schema.Table
 	entry   ledger.Entry
 	commits *sessions
 	aside   *sessions // for the requests of writers
@@ -84,6 +84,7 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 	s.hasLedger.Store(false)
 	s.verifier.settled = 0
 	s.verifier.committed.Store(0)
+	s.verifier.watches.Store(false)
 	defer s.aside.release(0)
 	var claim rival.Claim
 	err := s.aside.inspect(ctx, func(conn *pgx.Conn) error {
@@ -92,7 +93,7 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 			for _, text := range plan.Warnings() {
 				site.Log.Warn(text)
 			}
-			s.encoder, claim = encoder, s.claim(site, plan.Table)
+			s.encoder, s.table, claim = encoder, plan.Table, s.claim(site, plan.Table)
 			s.entry = ledger.Entry{
 				Schema: s.ledgerSchema(plan.Table.Schema), Flow: claim.Label(), State: site.State, Step: site.Step,
 			}
@@ -193,7 +194,11 @@ func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
 		if _, err := newBadge(s.site.State, s.site.Generation).evict(ctx, conn); err != nil {
 			return err
 		}
-		if err := ledger.Audit(ctx, conn, s.entry.Schema, func(text string) { s.site.Log.Warn(text) }); err != nil {
+		warn := func(text string) { s.site.Log.Warn(text) }
+		if err := ledger.Audit(ctx, conn, s.entry.Schema, warn); err != nil {
+			return err
+		}
+		if err := s.warnOfTarget(ctx, conn, s.site, s.table, warn); err != nil {
 			return err
 		}
 		status, err := s.entry.Status(ctx, conn)
@@ -203,24 +208,10 @@ func (s *sink) Claim(ctx context.Context, r operator.Recovery) error {
 		case status.Committed > r.Restored && (s.key == nil || r.Restored == 0):
 			return operator.StateLost(s.entry.Ahead(status.Committed, r.Restored, s.site.Consent))
 		case status.Committed == 0 && s.key != nil && s.target.Others == 0:
-			return client.Do(ctx, conn, func() error { return s.warnOfRows(ctx, conn) })
+			return s.warnOfRows(ctx, conn)
 		}
 		return err
 	})
-}
-
-// warnOfRows warns if a table that the sink has never written to has rows. No change of the flow would delete them.
-func (s *sink) warnOfRows(ctx context.Context, conn *pgx.Conn) error {
-	table, hasRows := s.encoder.Layout.Table, false
-	err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+table+")").Scan(&hasRows)
-	if catalog.SQLState(err) == "42P01" && s.dynamic.CreatesTable {
-		return nil
-	}
-	if hasRows {
-		s.site.Log.Warn("the table has rows already, which stay unless the flow has their keys; if they are of an "+
-			"earlier run, start anew with "+remedy.Say("postgres.DeleteOthers in the target"), "table", table)
-	}
-	return err
 }
 
 // withSpill calls f for a request of the outbox. The connection stays for a while if more may follow.

@@ -24,6 +24,7 @@ type verifier struct {
 	settled   int64         // the start of the server that needs no more verification; commits use it
 	excused   atomic.Int64  // the start of the server on which the check has found the state outdated, or 0
 	committed atomic.Uint64 // the checkpoint in the ledger after the latest transaction of this attempt
+	watches   atomic.Bool   // the ledger has today's target, and no fill is due
 }
 
 // errUnverified ends a transaction on a server for which its checkpoint is not verified.
@@ -79,18 +80,30 @@ func (p *commitPart) noteCommitted(checkpoint uint64) {
 	}
 	if p.entry == p.sink.entry {
 		p.sink.verifier.committed.Store(checkpoint)
+		if p.today != nil {
+			p.sink.verifier.watches.Store(true)
+		}
 	}
 }
 
-// checkLedger ends the attempt if the ledger has lost a commit. Without new output no transaction would notice.
+// checkLedger ends the attempt if the ledger has lost a commit, or the table its rows. Without new output no
+// transaction would notice.
 func (s *sink) checkLedger(ctx context.Context, conn *pgx.Conn) error {
-	committed := s.verifier.committed.Load()
+	committed, watches := s.verifier.committed.Load(), s.verifier.watches.Load()
 	if committed == 0 || s.site.Fail == nil {
 		return nil
 	}
 	status, err := s.entry.Status(ctx, conn)
-	if err == nil && status.Committed < committed {
-		s.site.Fail(operator.Unavailable(ledger.Lacks(s.encoder.Layout.Table, committed)))
+	switch table := s.encoder.Layout.Table; {
+	case err != nil:
+	case status.Committed < committed:
+		err = ledger.Lacks(table, committed)
+	case watches:
+		err = checkTarget(ctx, conn, status, table)
+	}
+	if errors.As(err, new(operator.Differs)) {
+		s.site.Fail(operator.Unavailable(err))
+		return nil
 	}
 	return err
 }

@@ -22,7 +22,7 @@ type Target struct {
 	// Key is the column for the keys of [WriteTable], unless they are structs. The default is that of the primary key.
 	Key string
 	// Others says what [WriteTable] does with rows that the flow's table lacks, when it writes all rows. The default
-	// keeps them the first time, and refuses to write all rows a second time.
+	// keeps them the first time, and refuses to write all rows a second time unless the table is empty.
 	Others OtherRows
 }
 
@@ -58,8 +58,8 @@ func Write[T any](s dataflow.Stream[T], name string, to Target, opts ...dataflow
 // [dataflow.EarlyResults].
 //
 // The sink is filled with all rows of t when it is added to a flow. It is filled again when t is rebuilt, when it gets
-// another table or more columns, and when its table no longer has what it has written, as after a restore. That needs
-// a choice in [Target.Others].
+// another table or more columns, and when its table is truncated, recreated or restored.
+// Unless the table is empty, that needs a choice in [Target.Others].
 //
 // K is the value of one column, or a struct with a field for each. These columns need a unique index. V is a struct
 // with a field for each column that it sets, or the value of the only other column that has no default. If V has a

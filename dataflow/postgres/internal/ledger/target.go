@@ -22,6 +22,8 @@ type Target struct {
 	Name    string   `json:"name"`
 	Key     []Column `json:"key"`
 	Columns []Column `json:"columns"` // the others that the sink writes
+	// Storage stands for the files of the table, which TRUNCATE replaces. It is 0 if they are unknown.
+	Storage int64 `json:"storage,omitempty"`
 
 	Fill  uint64 `json:"fill,omitempty"` // ID of the latest one that has begun
 	Phase Phase  `json:"phase,omitempty"`

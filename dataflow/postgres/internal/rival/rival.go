@@ -14,7 +14,6 @@
 package rival
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -167,13 +166,10 @@ func (s *Census) compare(slot string) (isRelated, isSame bool) {
 		return isSame, isSame
 	}
 	for _, e := range s.entries {
-		// Earlier releases have stored the name of the flow in place of a label.
-		isEarlier := e.Label == c.Job.Name && e.Step == c.Step && cmp.Or(e.Table, c.Table) == c.Table
-		switch {
-		case !IsSlotOf(slot, e.State):
-		case e.Label == c.Label(), isEarlier && c.Job.Variant == "":
-			return true, true
-		case strings.HasPrefix(e.Label, c.familyLabel()), isEarlier && e.Table != "":
+		if related, same := c.compareWriter(e); related && IsSlotOf(slot, e.State) {
+			if same {
+				return true, true
+			}
 			isRelated = true
 		}
 	}
