@@ -254,8 +254,8 @@ deep/queues:
 		then 'go test $(SLOW) -run Memory ./test/queues -long'
 
 PARTS += databases
-about.databases := Test the sink on SQLite, MariaDB and MySQL, with 30 faults for each
-paths.databases := dataflow/sqldb dataflow/outbox test/databases
+about.databases := Test the sink on SQLite, MariaDB and MySQL with 30 faults for each, and all sinks of tables
+paths.databases := dataflow/sqldb dataflow/postgres/fill.go dataflow/postgres/replaced.go dataflow/outbox test/databases
 deep/databases:
 	$(WITH_SERVERS) $(call all_cases,./test/databases)
 

@@ -92,10 +92,10 @@ var (
 	common = map[string]func(*testing.T, *database){
 		"Types": testTypes, "Mistakes": testMistakes, "Collation": testCollation, "CoarseKeys": testCoarseKeys,
 		"SecondIndex": testSecondIndex, "Refusals": testRefusals, "TimeKeys": testTimeKeys, "Wide": testWide,
-		"Flights": testFlights, "Rewind": testRewind, "Restore": testRestore, "Refill": testRefill,
-		"Dropped": testDropped, "SecondState": testSecondState, "Lock": testLock, "ForeignKeys": testForeignKeys,
+		"Flights": testFlights, "Rewind": testRewind, "Restore": testRestore,
+		"Dropped": testDropped, "SecondState": testSecondState, "Lock": testLock,
 		"Load": testLoad, "Rename": testRename, "EarlyRename": testEarlyRename, "Undecided": testUndecided,
-		"IdleRestore": testIdleRestore,
+		"IdleRestore": testIdleRestore, "SweptKeys": testSweptKeys,
 	}
 	ofServers = map[string]func(*testing.T, *database){
 		"Engines": testEngines, "LostAnswer": testLostAnswer, "Rotation": testRotation, "Deadlock": testDeadlock,

@@ -5,6 +5,7 @@ package databases
 import (
 	"bytes"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -145,35 +146,6 @@ func testUndecided(t *testing.T, d *database) {
 	start(t, following(t, cfg, start(t, cfg, flow).wait(), lossy.Skip), flow).await(d, allKept, "1|a 2|b 3|c")
 }
 
-func testRefill(t *testing.T, d *database) {
-	d.exec(keptTable, "INSERT INTO kept VALUES (9, 'other')")
-	in, cfg, to := new(feed[change[int, string]]), newState(t), d.Table("kept")
-	in.add(set(1, "a"), set(2, "b"))
-	j := start(t, cfg, keeping(in, to)).await(d, allKept, "1|a 2|b 9|other")
-	restore, backedUp := d.backUp("kept"), d.committed()
-	in.add(del[string](1), set(3, "c"))
-	j.await(d, allKept, "2|b 3|c 9|other")
-	in.add(set(4, "d"))
-	j.await(d, allKept, "2|b 3|c 4|d 9|other").stop()
-
-	restore()
-	wantError(t, start(t, cfg, keeping(in, to)).wait(), "sqldb.DeleteOthers")
-	to.Others = sqldb.DeleteOthers
-	j = start(t, cfg, keeping(in, to)).await(d, allKept, "2|b 3|c 4|d")
-	restore() // while the flow runs
-	in.add(set(5, "e"))
-	j.await(d, allKept, "2|b 3|c 4|d 5|e").stop()
-
-	back := cfg
-	back.From, in.records = backedUp, in.records[:2]
-	start(t, back, keeping(in, to)).await(d, allKept, "1|a 2|b").stop()
-
-	d.exec("UPDATE kept SET name = 'changed'", "CREATE TABLE second (id BIGINT PRIMARY KEY, name TEXT)")
-	start(t, cfg, keeping(in, to, dataflow.Version(2))).await(d, allKept, "1|a 2|b").stop()
-	to.Table = "second"
-	start(t, cfg, keeping(in, to, dataflow.Version(2))).await(d, "SELECT * FROM second", "1|a 2|b")
-}
-
 func testDropped(t *testing.T, d *database) {
 	in, cfg := new(feed[change[int, string]]), newState(t)
 	to := sqldb.Target{Database: d.Database, Table: "kept", Others: sqldb.DeleteOthers, Create: true}
@@ -182,7 +154,10 @@ func testDropped(t *testing.T, d *database) {
 	in.add(set(2, "b"))
 	j.await(d, allKept, "1|a 2|b").stop()
 	d.exec("DROP TABLE kept")
-	start(t, cfg, keeping(in, to)).await(d, allKept, "1|a 2|b")
+	j = start(t, cfg, keeping(in, to)).await(d, allKept, "1|a 2|b")
+	d.exec("DROP TABLE kept") // while the flow runs
+	in.add(set(3, "c"))
+	j.await(d, allKept, "1|a 2|b 3|c")
 }
 
 // testLoad checks that readers see the old rows or all new ones, although a load and a fill take many commits.
@@ -224,28 +199,15 @@ func testSecondState(t *testing.T, d *database) {
 	wantError(t, start(t, second, flow).wait(), "with another state")
 	wantError(t, start(t, second, flow).wait(), "with another state")
 	named.Identity.Name = "other"
+	var log logBuffer
+	second.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	named.Logger = second.Logger
 	start(t, named, flow).await(d, allItems, "1|a 1|a")
 	first.stop()
 	start(t, second, flow).await(d, allItems, "1|a 1|a 1|a")
-}
-
-func testForeignKeys(t *testing.T, d *database) {
-	d.exec(keptTable,
-		"CREATE TABLE parts (id BIGINT PRIMARY KEY, whole BIGINT, FOREIGN KEY (whole) REFERENCES kept (id))")
-	d.DSN += d.either("", "?_pragma=foreign_keys(1)")
-	in, to := new(feed[change[int, string]]), d.Table("kept")
-	flow := func(g *dataflow.Graph) {
-		wholes := tableOf(in.read(g))
-		sqldb.WriteTable(wholes, "out", to)
-		sqldb.WriteTable(dataflow.MapRows(wholes, "part", func(id int, _ string) (int, bool) { return id, true }),
-			"parts", d.Table("parts"))
+	if text := log.take(); strings.Count(text, "writes that output again") != 1 {
+		t.Errorf("want one warning of the stopped state in the log:\n%s", text)
 	}
-	in.add(set(1, "a"), set(2, "b"))
-	j := start(t, newState(t), flow).await(d, "SELECT * FROM parts", "1|1 2|2")
-	in.add(del[string](1), set(3, "c"))
-	j.await(d, "SELECT * FROM parts", "2|2 3|3").stop()
-	to.Others = sqldb.DeleteOthers
-	wantError(t, start(t, newState(t), flow).wait(), "a foreign key of parts")
 }
 
 func testLock(t *testing.T, d *database) {
