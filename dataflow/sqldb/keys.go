@@ -32,6 +32,20 @@ func (w *writer) withKeys(records []record) (clauses string, args []any) {
 	return strings.TrimPrefix(statement, "DELETE"), args
 }
 
+// findEach calls a function that looks for the rows of some keys. MySQL refuses even to compare a column with a text
+// that its character set lacks. Such a key has no row, so after a refusal each key is tried alone.
+func findEach[Key any](keys []Key, find func([]Key) error) error {
+	if err := find(keys); classOf(err) != refused {
+		return err
+	}
+	for one := range slices.Chunk(keys, 1) {
+		if err := find(one); err != nil && classOf(err) != refused {
+			return err
+		}
+	}
+	return nil
+}
+
 // keyColumns returns the columns of the key, each with the name of its table.
 func (w *writer) keyColumns() (all []string) {
 	for _, name := range w.layout.names()[:w.layout.Keys] {

@@ -181,18 +181,23 @@ func (s *sampler) read(ctx context.Context, witnesses []witness) ([]witness, err
 	}
 
 	witnesses = slices.Clone(witnesses)
-	var queries []string
-	var args []any
-	for i, x := range witnesses {
-		clauses, more := s.withKeys([]record{deletionOf(x.Key)})
-		queries, args = append(queries, fmt.Sprint("SELECT ", i, list, clauses)), append(args, more...)
-		witnesses[i].Sum = 0
+	var indexes []int
+	for i := range witnesses {
+		witnesses[i].Sum, indexes = 0, append(indexes, i)
 	}
-	return witnesses, s.query(ctx, strings.Join(queries, " UNION ALL "), args, func() {
-		sum := fnv.New64a()
-		fmt.Fprintf(sum, "%q", values)
-		witnesses[index].Sum = sum.Sum64() | 1
-	}, into...)
+	return witnesses, findEach(indexes, func(some []int) error {
+		var queries []string
+		var args []any
+		for _, i := range some {
+			clauses, more := s.withKeys([]record{deletionOf(witnesses[i].Key)})
+			queries, args = append(queries, fmt.Sprint("SELECT ", i, list, clauses)), append(args, more...)
+		}
+		return s.query(ctx, strings.Join(queries, " UNION ALL "), args, func() {
+			sum := fnv.New64a()
+			fmt.Fprintf(sum, "%q", values)
+			witnesses[index].Sum = sum.Sum64() | 1
+		}, into...)
+	})
 }
 
 // isEmpty reports whether a table has no rows.

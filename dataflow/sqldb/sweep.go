@@ -58,9 +58,12 @@ func (w *writer) listRows(ctx context.Context, records []record) error {
 		verb = "INSERT IGNORE"
 	}
 	for some := range slices.Chunk(records, mostKeys) {
-		clauses, args := w.withKeys(some)
-		statement := fmt.Sprintf("%s INTO %s (id, data) SELECT %s, ''%s", verb, spill, w.listedID(), clauses)
-		if err := w.exec(ctx, statement, args...); err != nil {
+		err := findEach(some, func(some []record) error {
+			clauses, args := w.withKeys(some)
+			return w.exec(ctx, fmt.Sprintf("%s INTO %s (id, data) SELECT %s, ''%s", verb, spill, w.listedID(), clauses),
+				args...)
+		})
+		if err != nil {
 			return fmt.Errorf("table %s: %w", w.layout.Table, err)
 		}
 	}

@@ -63,7 +63,11 @@ func testSweptKeys(t *testing.T, d *database) {
 	const all = "SELECT name, n, memo FROM t"
 	writeTable(t, to, row("é", 0.1, 1), row("é", 0.1+1e-16, 2), row("a", 1, 3), row("b", 1, 4))
 	d.exec("UPDATE t SET memo = 'kept'")
-	writeTable(t, to, row("é", 0.1, 5), row("A", 1, 6), row("b", 1, 7), row("ü", 0.3, 8))
+	changes := []change[key, struct{ N int }]{row("é", 0.1, 5), row("A", 1, 6), row("b", 1, 7), row("ü", 0.3, 8)}
+	if !d.isSQLite() {
+		changes = append(changes, row("水", 1, 0)) // it is refused
+	}
+	writeTable(t, to, changes...)
 	d.want(all, "A|6|NULL b|7|kept é|5|kept ü|8|NULL")
 
 	d.exec("CREATE TRIGGER pin BEFORE DELETE ON t FOR EACH ROW " + d.either(
