@@ -173,7 +173,7 @@ func testManyDeletions(w *world) {
 // because it measures the heap.
 func TestMemoryOfDeletions(t *testing.T) {
 	long.Only(t)
-	const n, limit = 1 << 20, 45 << 20 // a map of the keys alone would take 40 MiB
+	const n, limit = 1 << 20, 40 << 20 // a map of the keys alone would take that much
 	onEachDatabase(t, func(t *testing.T, adapt func(*testing.T) adapter) {
 		w := newWorld(t, adapt(t))
 		w.addRows(n)
