@@ -116,7 +116,8 @@ func (s *sampler) readDefinition(ctx context.Context, was sample, hasSameColumns
 	if err := s.query(ctx, query, args, nil, &s.now.Stamp); err != nil {
 		return err
 	}
-	if s.now.Types = was.Types; s.now.Stamp == was.Stamp && hasSameColumns {
+	s.now.Types = was.Types
+	if s.now.Stamp == was.Stamp && hasSameColumns {
 		return nil
 	}
 	t, err := s.describe(ctx, s.conn, s.layout.Table)

@@ -84,7 +84,8 @@ func (w *writer) trySweep(ctx context.Context) (isSwept bool, _ error) {
 		return false, err
 	}
 	n, err := w.change(ctx, "DELETE FROM "+w.quote(w.layout.Table)+" WHERE "+w.isUnlisted(), nil)
-	if isSwept = err == nil; classOf(err) == refused {
+	isSwept = err == nil
+	if classOf(err) == refused {
 		n, err = 0, w.exec(ctx, "ROLLBACK TO SAVEPOINT sweep")
 	}
 	if err != nil {
@@ -94,8 +95,8 @@ func (w *writer) trySweep(ctx context.Context) (isSwept bool, _ error) {
 	return isSwept, w.exec(ctx, "RELEASE SAVEPOINT sweep")
 }
 
-// sweep deletes the other rows, and passes those that the table keeps to the policy. Each portion is listed afterwards,
-// so that the next query skips what is left of it.
+// sweep deletes the other rows, and passes refused deletions to the policy. Each portion is listed afterwards, so that
+// the next query skips its remaining rows.
 func (w *writer) sweep(ctx context.Context) error {
 	if isSwept, err := w.trySweep(ctx); isSwept || err != nil {
 		return err

@@ -136,7 +136,7 @@ func (w *writer) dropOutdated(later []record) {
 	w.postponed = slices.DeleteFunc(w.postponed, func(r record) bool { return keys[string(r.key())] })
 }
 
-// writeRest writes the changes that had to wait for the rows of all sinks.
+// writeRest writes the changes that must follow the rows of all sinks.
 func (w *writer) writeRest(ctx context.Context) error {
 	if w.isBlocked {
 		if err := w.writeDeletions(ctx); err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
 )
 
-// An adapter has what the suite for table sinks needs of a sink and an empty database.
+// An adapter gives the suite for table sinks a sink and an empty database.
 type adapter struct {
 	*database
 	named  tableVerb[named]
@@ -26,9 +26,9 @@ type adapter struct {
 
 	truncate string   // empties the table t
 	maintain []string // rewrite the table t, and keep its rows
-	// settle returns when the server can tell a new table from those that exist. It may be nil.
+	// settle returns when the server can tell a new table from the existing ones. It may be nil.
 	settle func()
-	// downgrade turns the ledger into that of release 0.6.0.
+	// downgrade gives the ledger the form of release 0.6.0.
 	downgrade string
 }
 

@@ -122,7 +122,8 @@ func testSuperseded(w *world) {
 		w.multiple++
 		ended := w.filled()
 		w.killAtEnd()
-		if cause.apply(w); cause.name != "target" { // a former target keeps its rows
+		cause.apply(w)
+		if cause.name != "target" { // a former target keeps its rows
 			w.allow(ended)
 		}
 		w.backfill()
@@ -161,7 +162,8 @@ func (w *world) replace(how replacement, rows map[int64]row) {
 // replaceByEarlier makes a commit, and then replaces the table t. A swap brings its rows from before that commit.
 func (w *world) replaceByEarlier(how replacement, isStopped bool) {
 	earlier := w.tables["t"]
-	if w.change(); isStopped {
+	w.change()
+	if isStopped {
 		w.stop()
 	}
 	w.replace(how, earlier)
@@ -250,7 +252,8 @@ func (w *world) restore(isStopped bool) {
 		statements = append(statements, "DELETE FROM "+table, "INSERT INTO "+table+" SELECT * FROM "+backup+table)
 	}
 	w.change(-5, 11)
-	if w.change(-11, 13); isStopped {
+	w.change(-11, 13)
+	if isStopped {
 		w.stop()
 	}
 	w.tamper(before, func() { w.transact(statements...) })
@@ -285,7 +288,8 @@ func testGoingBack(w *world) {
 	w.begin(12)
 	for _, w.others = range []choice{deleteOthers, keepOthers, unset} {
 		w.annotate()
-		if w.prepareWayBack(); w.others == unset {
+		w.prepareWayBack()
+		if w.others == unset {
 			w.cfg = following(w.t, w.cfg, w.refuse("DeleteOthers if only this sink"), lossy.Accept)
 		}
 		w.backfill()
@@ -376,7 +380,8 @@ func testDrawn(w *world, seed uint64) {
 			w.stop()
 			w.addOthers(w.table, 98)
 			before, cause := w.release, causes[random.IntN(len(causes))]
-			if cause.apply(w); w.release == before {
+			cause.apply(w)
+			if w.release == before {
 				w.multiple++
 			}
 			w.t.Log(cause.name)

@@ -41,7 +41,8 @@ func testChildren(w *world) {
 			deleteOthers, dataflow.OnRefused(dataflow.Drop))
 	})
 	must(w.t, err)
-	if w.want("SELECT id FROM t", "3 7"); j.dropped() != 1 {
+	w.want("SELECT id FROM t", "3 7")
+	if j.dropped() != 1 {
 		w.t.Errorf("%d deletions are counted as dropped, want 1", j.dropped())
 	}
 }

@@ -123,7 +123,8 @@ func (w *world) define(g *dataflow.Graph) {
 		return
 	}
 	some := dataflow.MapRows(names, "some", func(id int64, name string) (named, bool) {
-		if w.copied.Add(1); w.isSlow.Load() { // so that checkpoints divide a fill
+		w.copied.Add(1)
+		if w.isSlow.Load() { // so that checkpoints divide a fill
 			time.Sleep(20 * time.Millisecond)
 		}
 		return named{name}, id%r.multiple != 0
@@ -182,7 +183,8 @@ func (w *world) expect(c contents) {
 // await waits for the latest state.
 func (w *world) await() {
 	w.t.Helper()
-	if w.job.until(w.observe); w.t.Failed() {
+	w.job.until(w.observe)
+	if w.t.Failed() {
 		w.t.Fatalf("the log has:\n%s", w.log.take())
 	}
 }

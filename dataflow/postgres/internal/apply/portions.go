@@ -207,7 +207,8 @@ func (x *Transaction) matchInPortions(ctx context.Context, p *Plan, r round) err
 		for _, v := range portion[:end] {
 			delete(ids, v)
 		}
-		if portion, last = slices.Clone(portion[end:]), 0; own == nil {
+		portion, last = slices.Clone(portion[end:]), 0
+		if own == nil {
 			return nil
 		}
 		return x.exec(ctx, fmt.Sprintf("INSERT INTO pg_temp.flyball_partners "+

@@ -55,7 +55,8 @@ func TestMovesInPortions(t *testing.T) {
 				"CREATE TABLE t (id bigint NOT NULL, label bigint NOT NULL, memo bigint"+c.constraints+")",
 				fmt.Sprintf("INSERT INTO t SELECT i, i, i FROM generate_series(1, %d) i", n))
 			rows, to := derivedRows(c.identity), postgres.Target{Database: postgres.Database{URL: db.URL}, Table: "t"}
-			if rows.IsBag, to.Others = c.isBag, postgres.DeleteOthers; c.isBag {
+			rows.IsBag, to.Others = c.isBag, postgres.DeleteOthers
+			if c.isBag {
 				rows.Key = []int{0, 1}
 			}
 			must(t, run(t, func(g *dataflow.Graph) {

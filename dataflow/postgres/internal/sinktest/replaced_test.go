@@ -46,7 +46,7 @@ func TestUnloggedTarget(t *testing.T) {
 	}
 }
 
-// TestTruncatedPartitions truncates a table that has no files of its own, while the flow writes only to another key.
+// TestTruncatedPartitions truncates a table without files, while the flow writes only to another key.
 func TestTruncatedPartitions(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t, partitioned)
