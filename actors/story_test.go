@@ -75,6 +75,7 @@ func tell(t *testing.T, name string) {
 type story struct {
 	*running
 	records int
+	attempt int // the latest one that the script has seen
 	out     *ledger[dataflow.Entry[int, int64]]
 	cfg     Config
 	graph   func(*dataflow.Graph)
@@ -82,7 +83,7 @@ type story struct {
 
 // newStory counts numbers. Each split has one number every millisecond.
 func newStory(t *testing.T) *story {
-	s := &story{records: 6000, out: newLedger[dataflow.Entry[int, int64]]()}
+	s := &story{records: 6000, attempt: 1, out: newLedger[dataflow.Entry[int, int64]]()}
 	src := &scripted{splits: map[string][]cue{}}
 	for i := range s.records {
 		id := fmt.Sprint("split ", i%3)
@@ -154,9 +155,12 @@ func (s *story) play(words []string) string {
 	case "wait": // until the job is in a phase
 		j := s.until(func(j *stats.Job) bool { return string(j.Phase) == args[0] })
 		return fmt.Sprintf("%s: %s", j.Phase, j.Failure)
-	case "attempt": // until there is another
-		n := s.Stats().Attempt
-		j := s.until(func(j *stats.Job) bool { return j.Attempt > n && j.Phase == stats.Running })
+	case "attempt": // until there is another, which may have started already
+		j := s.until(func(j *stats.Job) bool { return j.Attempt > s.attempt && j.Phase == stats.Running })
+		if j.Phase != stats.Running {
+			return fmt.Sprintf("%s in attempt %d", j.Phase, j.Attempt)
+		}
+		s.attempt = j.Attempt
 		return fmt.Sprint("attempt ", j.Attempt)
 	case "end":
 		<-s.done
