@@ -56,18 +56,19 @@ func (n *Node) wakeFollower() {
 	env.Notify(n.follow.wake)
 }
 
-// placement returns the nodes that followCluster has last reached, and a channel that is closed after its next round.
-func (n *Node) placement() (reached []place.Node, next <-chan struct{}) {
+// placement returns the forecast for the nodes that followCluster has last reached, and a channel that is closed after
+// its next round.
+func (n *Node) placement() (f place.Forecast, next <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.reached, n.nextRound
+	return n.forecast, n.nextRound
 }
 
-func (n *Node) setPlacement(reached []place.Node) {
+func (n *Node) setPlacement(f place.Forecast) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	close(n.nextRound)
-	n.reached, n.nextRound = reached, make(chan struct{})
+	n.forecast, n.nextRound = f, make(chan struct{})
 }
 
 // followCluster makes this node do what the cluster has committed, and reacts to nodes that come and go, until the node
@@ -126,8 +127,10 @@ func (n *Node) followCluster() {
 		reached, state := n.reachableNodes(), n.control.State()
 		n.follow.uptimes.Update(reached, n.clock.Wall())
 		n.follow.meet(n.network.Peers(), place.Names(reached))
-		n.arranger.update(place.Cluster{Nodes: reached, Jobs: state.GetJobs()}, n.clock.Wall())
-		n.setPlacement(reached)
+		cluster := place.Cluster{Nodes: reached, Jobs: state.GetJobs()}
+		forecast := place.NewForecast(cluster)
+		n.arranger.update(cluster, n.clock.Wall())
+		n.setPlacement(forecast)
 		n.follow.epochEnding = false
 		for _, j := range state.GetJobs() {
 			n.followJob(j)
@@ -139,7 +142,7 @@ func (n *Node) followCluster() {
 		}
 
 		if _, leads := n.control.Leader(); leads {
-			n.moveJobs(state, reached)
+			n.moveJobs(state, forecast)
 		}
 		if n.follow.epochsAtStart != nil {
 			n.stores.CompareIdle(state)
@@ -227,9 +230,9 @@ func (n *Node) awaitChange(committed, members <-chan struct{}) {
 
 // moveJobs proposes other nodes for jobs that have lost some, or that can use new ones, and verdicts on trials.
 // Only the leader of the cluster calls it.
-func (n *Node) moveJobs(state *controlv1.State, reached []place.Node) {
-	for _, j := range state.GetJobs() {
-		needed := j.Job.Nodes
+func (n *Node) moveJobs(state *controlv1.State, forecast place.Forecast) {
+	for name, j := range state.GetJobs() {
+		reached, needed := forecast.For(name), j.Job.Nodes
 		if place.IsOnTrial(j) {
 			needed = slices.Concat(needed, j.Trial.OldNodes)
 		}

@@ -101,6 +101,7 @@ type Node struct {
 	draining atomic.Bool
 	rollout  rollout
 	arranger arranger
+	placer   placer
 	inquest  inquest
 
 	ctx     context.Context // ends when the node closes
@@ -111,8 +112,8 @@ type Node struct {
 	jobs      map[string]*job
 	olderJobs map[string]*nodev1.Job // jobs of an earlier release that have not been taken over yet, by name
 	contact   leaderContact
-	reached   []place.Node  // at the latest round of followCluster
-	nextRound chan struct{} // closed when reached is replaced
+	forecast  place.Forecast // of the latest round of followCluster
+	nextRound chan struct{}  // closed when forecast is replaced
 }
 
 // New starts a node. It resumes the jobs that the cluster has placed on it. The caller closes the node.

@@ -26,15 +26,6 @@ import (
 
 // knownNodes returns this node and all nodes that it has heard of, sorted by name.
 func (n *Node) knownNodes() (nodes []place.Node) {
-	jobs, leads := map[string]int{}, map[string]int{}
-	for _, j := range n.control.State().GetJobs() {
-		if j.Job.State == nodev1.Job_STATE_RUNNING {
-			leads[j.Job.Lead]++
-			for _, name := range j.Job.Nodes {
-				jobs[name]++
-			}
-		}
-	}
 	peers := map[string]link.State{}
 	for _, p := range n.network.Peers() {
 		peers[p.Name] = p
@@ -44,7 +35,7 @@ func (n *Node) knownNodes() (nodes []place.Node) {
 	for _, m := range n.members.Nodes() {
 		node := place.Node{
 			Name: m.Name, Zone: m.Zone, Started: m.Started, Full: m.Full, Draining: m.Draining,
-			CPUs: int(m.Load.CPUs), Free: float64(m.Load.Free), Jobs: jobs[m.Name], Leads: leads[m.Name],
+			CPUs: int(m.Load.CPUs), Free: float64(m.Load.Free),
 			Unreachable: strings.Split(m.Unreachable, "\n"), Build: m.Build, Tries: n.tries(m),
 		}
 		switch p, met := peers[m.Name]; {
@@ -64,7 +55,7 @@ func (n *Node) knownNodes() (nodes []place.Node) {
 		nodes = append(nodes, place.Node{Name: p.Name, Build: p.Build, Lost: why})
 	}
 	slices.SortFunc(nodes, func(a, b place.Node) int { return strings.Compare(a.Name, b.Name) })
-	return nodes
+	return place.CountJobs(nodes, n.control.State().GetJobs())
 }
 
 // tries returns [place.Node.Tries] for a member.

@@ -30,10 +30,10 @@ func (x retrier) run() {
 	n := x.node
 	pauses, logged := remote.Backoff{First: time.Second, Max: maxRetryPause}, map[string]string{}
 	for n.ctx.Err() == nil {
-		nodes, news := n.placement()
+		forecast, news := n.placement()
 		refusals := map[string]string{}
 		for name, j := range n.control.State().GetJobs() {
-			if place.Retrier(j, nodes) != n.Link.Name || n.checkCaughtUp() != nil {
+			if place.Retrier(j, forecast.Nodes) != n.Link.Name || n.checkCaughtUp() != nil {
 				continue
 			}
 			if err := n.job(name).retry(n.ctx, j); err != nil {
@@ -77,6 +77,7 @@ func (j *job) retry(ctx context.Context, failed *controlv1.Job) error {
 		f.config.From = 0
 	}
 	f.config.From = cmp.Or(place.WayBack(failed), f.config.From)
+	defer n.placer.forget(r)
 	if r.Nodes, err = n.chooseNodes(r, f, true); err != nil {
 		return err
 	}

@@ -64,8 +64,8 @@ func (e *epoch) needsChange() bool {
 	if e.job.node.checkChanges() != nil || e.syncRecord() != nil {
 		return false
 	}
-	nodes, _ := e.job.node.placement()
-	_, isDue := e.nextChange(nodes, true)
+	forecast, _ := e.job.node.placement()
+	_, isDue := e.nextChange(forecast.For(e.record().Name), true)
 	return isDue || !e.hasRecordedHosts() || !e.isSettled() || e.flow.NeedsSpread() || !e.hasReserved()
 }
 
@@ -92,8 +92,8 @@ func (e *epoch) changeNodes(ctx context.Context, ch *actors.Changer) error {
 
 	var refusal error // of the nodes with another program
 	for {
-		nodes, _ := e.job.node.placement()
-		c, isDue := e.nextChange(nodes, refusal == nil)
+		forecast, _ := e.job.node.placement()
+		c, isDue := e.nextChange(forecast.For(e.record().Name), refusal == nil)
 		var err error
 		switch {
 		case c.Add != "":

@@ -88,9 +88,15 @@ func (n *Node) SubmitJob(ctx context.Context, q *nodev1.SubmitJobRequest) (*node
 	if err != nil {
 		return nil, connect.NewError(connect.CodeFailedPrecondition, err)
 	}
+	if passed {
+		record.Nodes = q.Job.Nodes
+	}
+	defer n.placer.forget(record)
 	if record.Nodes, err = n.chooseNodes(record, f, passed || q.FromState != ""); err != nil {
 		return nil, connect.NewError(connect.CodeFailedPrecondition, err)
 	} else if leader := record.Nodes[0]; leader != self {
+		q = proto.CloneOf(q)
+		q.Job.Nodes = record.Nodes
 		return j.passToLeader(ctx, leader, q)
 	}
 
@@ -209,7 +215,9 @@ func (n *Node) compareProgram(q *nodev1.SubmitJobRequest, f builtFlow, err error
 
 // chooseNodes chooses the nodes of a job that is submitted, the leader first, and sets how many it is to have. This
 // node must lead if another node has chosen it, or if it has the state. Otherwise a new job goes to the node that leads
-// the fewest.
+// the fewest. If another node has passed a new job on, r has that node's choice, which counts its other submissions.
+//
+// The caller must call [placer.forget].
 func (n *Node) chooseNodes(r *nodev1.Job, f builtFlow, must bool) (nodes []string, err error) {
 	p, err := plan.Compile(f.graph, plan.Config{Parallelism: f.config.Parallelism})
 	if err != nil {
@@ -240,14 +248,20 @@ func (n *Node) chooseNodes(r *nodev1.Job, f builtFlow, must bool) (nodes []strin
 		return nil, err
 	}
 	next := &controlv1.Job{Job: r, Checkpoints: before.GetCheckpoints()}
-	nodes = place.ChooseNodes(next, append(nodes, more...), usable)
-	if slices.Contains(nodes, self) {
-		nodes = place.LedBy(self, nodes)
+	nodes = append(nodes, more...)
+	if before == nil {
+		nodes = place.AddProposed(next, nodes, r.Nodes, usable)
 	}
-	if !must && before == nil {
-		nodes = place.LedBy(place.ChooseLeader(nodes, usable), nodes)
-	}
-	return nodes, nil
+	return n.placer.choose(r, usable, n.control.State, func(usable []place.Node) []string {
+		nodes := place.ChooseNodes(next, nodes, usable)
+		if slices.Contains(nodes, self) {
+			nodes = place.LedBy(self, nodes)
+		}
+		if !must && before == nil {
+			nodes = place.LedBy(place.ChooseLeader(nodes, usable), nodes)
+		}
+		return nodes
+	}), nil
 }
 
 // width returns how many nodes a plan is to have: enough for all replicas of the state, and at least two, because a

@@ -12,7 +12,8 @@
 // [ChooseLeader].
 //
 // A job has as many nodes as its widest step has subtasks, and at least two, so that it can lose one. [ChooseNodes]
-// prefers nodes that have the job's state, then zones with less than half of the job, then free CPUs.
+// prefers nodes that have the job's state, then zones with less than half of the job, then free CPUs. A [Forecast]
+// spreads the jobs that choose at the same time.
 //
 // A job that has lost a node goes on at once on the remaining ones. Its leader stays if it is one of them. Otherwise a
 // node leads that has the latest checkpoint. A job that can use more nodes than it has moves to a new one when that has

@@ -14,7 +14,11 @@ import (
 // long as nodes there have less than their share. Otherwise the node with the fewest replicas so far gets the next one.
 // All nodes compute the same result, so they need not tell each other what they have chosen.
 func ChooseKeepers(parts, candidates []Node, copies int) [][]string {
-	keepers, k := make([][]string, len(parts)), newKeeping(candidates, len(parts)*copies)
+	return chooseKeepers(parts, candidates, copies, orderOf(candidates))
+}
+
+func chooseKeepers(parts, candidates []Node, copies int, order keeperOrder) [][]string {
+	keepers, k := make([][]string, len(parts)), keeping{candidates, order, map[string]int{}, len(parts) * copies}
 	for range copies {
 		for i, owner := range parts {
 			if name := k.best(owner, keepers[i]); name != "" {
@@ -32,10 +36,6 @@ type keeping struct {
 	order      keeperOrder
 	kept       map[string]int
 	replicas   int // in the end
-}
-
-func newKeeping(candidates []Node, replicas int) keeping {
-	return keeping{candidates, orderOf(candidates), map[string]int{}, replicas}
 }
 
 // best returns the candidate for another replica of the owner's state, or "". Those in taken have one.
@@ -76,10 +76,13 @@ func orderOf(candidates []Node) keeperOrder {
 	for i, n := range candidates {
 		hashes[i] = hashOf(n.Name)
 	}
-	return func(owner Node, i int) int {
-		h := (hashOf(owner.Name)*0x9e3779b97f4a7c15 ^ hashes[i]) * 0xbf58476d1ce4e5b9
-		return int((h ^ h>>29) * 0x94d049bb133111eb >> 33)
-	}
+	return func(owner Node, i int) int { return mix(hashOf(owner.Name), hashes[i]) }
+}
+
+// mix returns the rank of a candidate for a chooser, given the hashes of their names.
+func mix(chooser, candidate uint64) int {
+	h := (chooser*0x9e3779b97f4a7c15 ^ candidate) * 0xbf58476d1ce4e5b9
+	return int((h ^ h>>29) * 0x94d049bb133111eb >> 33)
 }
 
 func hashOf(name string) uint64 {
@@ -90,6 +93,7 @@ func hashOf(name string) uint64 {
 
 // Targets are the nodes to which one owner may send the replicas of its state.
 type Targets struct {
+	Job    string
 	Owner  Node
 	Parts  []Node   // the owners of all parts of the job's state
 	Groups [][]Node // see [ReplicaNodes]
@@ -102,6 +106,7 @@ func TargetsOf(owner string, j *controlv1.Job, all []Node, copies int, idle bool
 	if j == nil {
 		return t
 	}
+	t.Job = j.Job.Name
 	for _, n := range all {
 		if n.Name == owner {
 			t.Owner = n
@@ -153,10 +158,19 @@ func (t Targets) Wanted() (names []string) {
 	for _, group := range t.Groups {
 		if len(names) < t.Copies {
 			free := slices.DeleteFunc(slices.Clone(group), func(n Node) bool { return slices.Contains(names, n.Name) })
-			names = append(names, ChooseKeepers(parts, free, t.Copies-len(names))[own]...)
+			names = append(names, chooseKeepers(parts, free, t.Copies-len(names), t.order(free))[own]...)
 		}
 	}
 	return names
+}
+
+// order returns the order of some candidates. If the job has no use for all of them, each job has an order of its own.
+// Otherwise all jobs would send their replicas to the same nodes, and would follow them there in an update.
+func (t Targets) order(candidates []Node) keeperOrder {
+	if len(candidates) <= len(t.Parts) {
+		return orderOf(candidates)
+	}
+	return func(_ Node, i int) int { return mix(hashOf(t.Job), hashOf(candidates[i].Name)) }
 }
 
 // Next returns the node that gets another replica, and reports whether there is one. The nodes in taken have a replica
@@ -166,7 +180,7 @@ func (t Targets) Next(taken []string, failed string) (Node, bool) {
 	for _, group := range t.Groups {
 		names := Names(group)
 		others := slices.DeleteFunc(slices.Clone(group), func(n Node) bool { return n.Name == failed })
-		spare := newKeeping(others, 1).best(t.Owner, taken)
+		spare := keeping{candidates: others, order: t.order(others), replicas: 1}.best(t.Owner, taken)
 		for _, name := range append(Without(wanted, avoided), spare, failed) {
 			if i := slices.Index(names, name); i >= 0 && name != t.Owner.Name && !slices.Contains(taken, name) {
 				return group[i], true

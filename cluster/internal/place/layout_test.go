@@ -65,25 +65,9 @@ func apply(t *testing.T, c Cluster, m Move) {
 	}
 	c.Jobs[m.Job] = saved(m.Job, int(r.Width), nodes...)
 	if m.Remove == "" {
-		change, _ := NextChange(c.Jobs[m.Job], counted(c), false)
+		change, _ := NextChange(c.Jobs[m.Job], CountJobs(c.Nodes, c.Jobs), false)
 		c.Jobs[m.Job] = saved(m.Job, int(r.Width), append(nodes, change.Add)...)
 	}
-}
-
-// counted returns the nodes with their counts of jobs.
-func counted(c Cluster) []Node {
-	jobs, leads := map[string]int{}, map[string]int{}
-	for _, j := range c.Jobs {
-		leads[j.Job.Lead]++
-		for _, name := range j.Job.Nodes {
-			jobs[name]++
-		}
-	}
-	nodes := slices.Clone(c.Nodes)
-	for i, n := range nodes {
-		nodes[i].Jobs, nodes[i].Leads = jobs[n.Name], leads[n.Name]
-	}
-	return nodes
 }
 
 func zoneOf(name string) string { return name[:2] }

@@ -126,6 +126,13 @@ func ChooseNodes(j *controlv1.Job, has []string, usable []Node) (nodes []string)
 	return nodes
 }
 
+// AddProposed is like [ChooseNodes], but adds only usable nodes that another node has proposed, and that do not drain.
+func AddProposed(j *controlv1.Job, has, proposed []string, usable []Node) []string {
+	return ChooseNodes(j, has, slices.DeleteFunc(staying(usable), func(n Node) bool {
+		return !slices.Contains(proposed, n.Name) && !slices.Contains(has, n.Name)
+	}))
+}
+
 // zoneLimit returns how many of a job's nodes should be in one zone at most. With more, some replicas would have to
 // stay in the zone, or pile up on the few nodes outside it.
 func zoneLimit(width int) int { return (width + 1) / 2 }
