@@ -447,3 +447,19 @@ func memoryOf(t *testing.T, status string) int64 {
 	bytes, _ := a.Status.Stats.Process.Memory.Int64() // 0 before the first sample
 	return bytes
 }
+
+func TestStartNamesIntervalAgainstCommits(t *testing.T) {
+	virtual.TestOrLive(t, func(t *testing.T) {
+		var logged bytes.Buffer
+		job, err := cluster.Start(t.Context(), sums, sumParams{Count: 1, Keys: 1}, cluster.Config{
+			Interval: 10 * time.Second, Logger: slog.New(slog.NewTextHandler(&logged, nil)),
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := job.Wait(); err != nil {
+			t.Fatal(err)
+		}
+		wantAll(t, logged.String(), "output is committed only at checkpoints, every 10s, because -interval is set")
+	})
+}

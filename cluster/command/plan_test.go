@@ -9,7 +9,9 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/file"
+	"github.com/flyball-stream/flyball/dataflow/gen"
 )
 
 func TestPlanWithMemoryGoal(t *testing.T) {
@@ -77,6 +79,32 @@ func TestPlanShowsCommits(t *testing.T) {
 		}
 		if got := try(t, nil, o, "plan "+flags); !strings.Contains(got.stdout, "\ncommits: "+object.Commits.Text+"\n") {
 			t.Errorf("%q: stdout %q", flags, got.stdout)
+		}
+	}
+}
+
+// TestStartNamesFlagsAgainstCommits also follows each remedy.
+func TestStartNamesFlagsAgainstCommits(t *testing.T) {
+	o := Options{Flows: []*dataflow.Flow{dataflow.Define("short", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
+		byNumber := dataflow.KeyBy(gen.Sequence(g, "numbers", 3), "by-number", func(n int64) int64 { return n })
+		dataflow.Serve(dataflow.Fold(byNumber, "count", agg.Count[int64]()), "counts")
+	})}}
+	for flags, want := range map[string]string{
+		"":                          "",
+		"-interval 10s -latency 1s": "",
+		"-interval 10s": ", every 10s, because -interval is set, and -latency is not; for fresher output, remove " +
+			"-interval or add -latency",
+		"-interval -1s -latency 1s": ", because -interval turns the periodic ones off; for fresher output, remove -interval",
+		"-batch 10ms":               ", because it works in micro-batches (-batch); for fresher output, remove -batch",
+		"-batch 10ms -interval 1s": ", because it works in micro-batches (-batch), and because -interval is set, and " +
+			"-latency is not; for fresher output, remove -batch, and remove -interval or add -latency",
+		"-copies-url file://" + filepath.ToSlash(t.TempDir()): ", every 10s, because its checkpoints go to a bucket (-copies-url); for fresher " +
+			"output, take checkpoints more often (-interval)",
+	} {
+		got := try(t, nil, o, "run "+flags)
+		_, notice, _ := strings.Cut(got.stderr, "output is committed only at checkpoints")
+		if notice, _, _ = strings.Cut(notice, "\n"); got.code != ExitOK || notice != want {
+			t.Errorf("%q: exit code %d, stderr %q; want %q", flags, got.code, got.stderr, want)
 		}
 	}
 }

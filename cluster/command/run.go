@@ -125,6 +125,7 @@ func (a *app) runToEnd(r *runner.Runner, guard access.Guard, picture *pictureFil
 		for _, w := range r.Plan.Warnings {
 			a.warn(w.String())
 		}
+		r.DescribeCommits()
 	}
 	closeServer, err := a.listen(r, guard)
 	if err != nil {

@@ -87,7 +87,8 @@ func isScript(params any) bool {
 func (i *invocation) setScriptDefaults() {
 	i.settings.Interval = time.Second
 	interval := i.find("interval")
-	interval.text, interval.help = interval.String(), "time between checkpoints, and commits if set without -latency"
+	interval.text = interval.String()
+	interval.help = "time between checkpoints; any value without -latency ends commits in between"
 	i.find("parallelism").help = "subtasks of each step"
 	i.find("flow").help = hidden
 	for _, p := range i.settingFlags {

@@ -197,6 +197,9 @@ func (j *job) openEpoch(record *nodev1.Job, f builtFlow, resumes bool) (_ *epoch
 	for _, w := range e.flow.Plan().Warnings { // a new build may bring some without a submission
 		j.log().Warn(w.String())
 	}
+	if text := f.commitNotice(); text != "" {
+		j.log().Info(text)
+	}
 
 	j.finishedAt = 0
 	if all := e.flow.Store().List(); len(all) > 0 {

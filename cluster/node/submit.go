@@ -170,7 +170,14 @@ type builtFlow struct {
 	config actors.Config
 }
 
-// warnings returns the warnings of the flow's plan. A flow that does not compile has none: opening it fails.
+// commitNotice returns the [actors.CommitNotice] of the flow in a cluster.
+func (f builtFlow) commitNotice() string {
+	f.config.Epoch = &actors.Epoch{}
+	return actors.CommitNotice(f.graph, f.config)
+}
+
+// warnings returns the warnings of the flow's plan and settings. A flow that does not compile has none: opening it
+// fails.
 func (f builtFlow) warnings() (texts []string) {
 	p, err := plan.Compile(f.graph, plan.Config{Parallelism: f.config.Parallelism})
 	if err != nil {
@@ -178,6 +185,9 @@ func (f builtFlow) warnings() (texts []string) {
 	}
 	for _, w := range p.Warnings {
 		texts = append(texts, w.String())
+	}
+	if text := f.commitNotice(); text != "" {
+		texts = append(texts, text)
 	}
 	return texts
 }

@@ -33,3 +33,17 @@ func TestWarningsOfPlanReachTheUser(t *testing.T) {
 		}
 	})
 }
+
+// TestSubmissionNamesFlagAgainstCommits relies on the interval that jobs have in tests.
+func TestSubmissionNamesFlagAgainstCommits(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const want = "output is committed only at checkpoints, every 1s, because -interval is set"
+		tc := startCluster(t, "a", "b")
+		for flow, times := range map[string]int{"serve": 1, "count": 0} { // files wait for checkpoints anyway
+			submitted, err := tc.client("b").SubmitJob(t.Context(), tc.request(flow, flow, -1))
+			if err != nil || strings.Count(fmt.Sprint(submitted.GetWarnings()), want) != times {
+				t.Errorf("%s: got %v, %v; want %q %d times", flow, submitted, err, want, times)
+			}
+		}
+	})
+}

@@ -47,6 +47,7 @@ func (r *Runner) Describe(verbose bool) {
 	}
 
 	r.say(r.describeState())
+	r.DescribeCommits()
 	if cfg.SpillDir != "" && cfg.Goals.Disk == 0 {
 		r.advise("-spill-dir has no effect without -disk")
 	}
@@ -63,6 +64,13 @@ func (r *Runner) Describe(verbose bool) {
 	if bound.Goal == 0 && r.Available > 0 && bound.Total > r.Available {
 		r.advise(fmt.Sprintf("the memory bound exceeds the available %s; -memory narrows the windows, "+
 			"-parallelism and -credit-bytes make it smaller", report.Bytes(r.Available)))
+	}
+}
+
+// DescribeCommits says so if a setting turns off the commits between checkpoints. It is a part of [Runner.Describe].
+func (r *Runner) DescribeCommits() {
+	if text := actors.CommitNotice(r.Plan.Graph, r.Engine); text != "" {
+		r.say(text, "event", "commits")
 	}
 }
 
