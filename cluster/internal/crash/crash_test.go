@@ -161,7 +161,7 @@ func TestLives(t *testing.T) {
 	}
 
 	m.OOMKills++
-	if _, d := restart(); d == nil || !strings.HasPrefix(d.Reason, place.OutOfMemory) {
+	if _, d := restart(); d == nil || !d.IsOutOfMemory {
 		t.Errorf("after the kernel's kill: %+v", d)
 	}
 	m = machine{Boot: "second"}
@@ -189,5 +189,13 @@ func TestLives(t *testing.T) {
 func TestOOMKills(t *testing.T) {
 	if got := oomKills("drop_slab 3\noom_kill 12\nnuma_hit 4\n"); got != 12 {
 		t.Errorf("got %d, want 12", got)
+	}
+}
+
+// TestWordsOfJobAreNoLackOfMemory has last words that begin like those of the runtime.
+func TestWordsOfJobAreNoLackOfMemory(t *testing.T) {
+	r := parse("out of memory cards\n\ngoroutine 7 [running] {job: cards}:\nmain.deal()\n\t/src/deal.go:3 +0x1\n")
+	if r.isOutOfMemory || r.job != "cards" {
+		t.Errorf("got %+v, want the job", r)
 	}
 }

@@ -16,7 +16,6 @@ import (
 	"strings"
 
 	"github.com/flyball-stream/flyball/actors/env"
-	"github.com/flyball-stream/flyball/cluster/internal/place"
 )
 
 // Do calls f so that a crash in it, or in a goroutine that descends from it, names a job. The actors of a job give
@@ -81,7 +80,10 @@ func readStart(name string) (string, error) {
 }
 
 // A report is what the last words of a process say. Each field may be empty.
-type report struct{ reason, line, job string }
+type report struct {
+	reason, line, job string
+	isOutOfMemory     bool
+}
 
 // maxReason is the greatest length of a reason, in bytes.
 const maxReason = 300
@@ -108,11 +110,10 @@ func parse(output string) (r report) {
 		return r // such a signal comes from outside, and strikes any goroutine
 	case first != "":
 		r.reason = strings.ToValidUTF8(first[:min(len(first), maxReason)], "")
+	case lacksMemory(head + stack): // the last job to ask for memory need not be the one that has it
+		return report{reason: "out of memory: the system gives the process no more", isOutOfMemory: true}
 	default:
 		r.reason = fatalError(head + stack)
-	}
-	if strings.HasPrefix(r.reason, place.OutOfMemory) {
-		return r // the last one to ask for memory need not be the one that has it
 	}
 
 	r.job = jobOf(labels)
@@ -139,12 +140,18 @@ func jobOf(labels string) string {
 	return ""
 }
 
+func hasFrame(stacks, function string) bool { return strings.Contains(stacks, "\n"+function+"(") }
+
+// lacksMemory reports whether the stacks of a fatal error are those of a failed allocation.
+func lacksMemory(stacks string) bool {
+	return hasFrame(stacks, "runtime.sysMapOS") || hasFrame(stacks, "runtime.(*mcache).allocLarge") ||
+		hasFrame(stacks, "runtime.(*mcache).refill")
+}
+
 // fatalError names a fatal error by its stacks. The runtime prints its message before it begins to copy its output.
 func fatalError(stacks string) string {
-	switch has := func(function string) bool { return strings.Contains(stacks, "\n"+function+"(") }; {
-	case has("runtime.sysMapOS") || has("runtime.(*mcache).allocLarge") || has("runtime.(*mcache).refill"):
-		return place.OutOfMemory + ": the system gives the process no more"
-	case has("runtime.newstack"):
+	switch {
+	case hasFrame(stacks, "runtime.newstack"):
 		return "fatal error: stack overflow"
 	case strings.Contains(stacks, "internal/runtime/maps.fatal("):
 		return "fatal error: concurrent use of a map"

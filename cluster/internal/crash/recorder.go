@@ -101,11 +101,12 @@ func (r *Recorder) examine(now time.Time) (*place.Death, error) {
 		rebooted.Hit()
 		return nil, nil
 	case m.OOMKills > l.Machine.OOMKills:
-		report.reason = place.OutOfMemory + ": the kernel has killed a process"
+		report.reason, report.isOutOfMemory = "out of memory: the kernel has killed a process", true
 	}
 
 	d := &place.Death{
 		Node: l.Node, Started: l.Started, Build: l.Build, At: info.ModTime(), Reason: report.reason, Line: report.line,
+		IsOutOfMemory: report.isOutOfMemory,
 	}
 	if d.At.After(now) {
 		d.At = now

@@ -16,7 +16,9 @@ type Death struct {
 	// Reason is what the process has said at its end, or the kernel about it. It is empty for a silent death, which may
 	// be a signal from outside as well as a call of os.Exit: only a parent can tell these apart.
 	Reason string `json:",omitempty"`
-	Line   string `json:",omitempty"` // of the code that has crashed, with its function
+	// IsOutOfMemory says that the process has ended for lack of memory. Releases up to 0.6.0 do not set it.
+	IsOutOfMemory bool   `json:",omitempty"`
+	Line          string `json:",omitempty"` // of the code that has crashed, with its function
 	// Visits has the jobs that were running in the process, and the one that is named.
 	Visits []Visit `json:",omitempty"`
 }

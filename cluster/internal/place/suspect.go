@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
@@ -338,16 +337,13 @@ func (s Suspicion) Remedy() string {
 	case s.Last.isSilent():
 		return "look for os.Exit in its code and libraries, and for the exit status in the log of that node's " +
 			"service; then submit the job again"
-	case strings.HasPrefix(s.Last.Reason, OutOfMemory):
+	case s.Last.IsOutOfMemory:
 		return "let its functions keep less memory, set a goal for its state (-memory), or give the nodes more; then " +
 			"submit the job again"
 	}
 	return "correct the code, whose stack is in that node's standard error, and start the new program on the nodes; " +
 		"to try the same one, submit the job again"
 }
-
-// OutOfMemory begins the reason of a death for lack of memory.
-const OutOfMemory = "out of memory"
 
 // Describe says how the process has ended.
 func (d *Death) Describe() string {

@@ -111,8 +111,8 @@ func TestKillersAreFound(t *testing.T) {
 		"exit in the build":       {one(tenant{}, 0), 7},
 		"exit in a checkpoint":    {one(tenant{inCheckpoint: true}, 0.1), 8},
 		"exit after a checkpoint": {one(tenant{}, 0.2, 0.2, 0.2, 0.2, 0.2, 1.5), 14},
-		"memory":                  {one(tenant{reason: OutOfMemory}, 6), 5},
-		"memory in a restore":     {one(tenant{reason: OutOfMemory, interval: time.Hour}, 100), 5},
+		"memory":                  {one(tenant{reason: "out of memory"}, 6), 5},
+		"memory in a restore":     {one(tenant{reason: "out of memory", interval: time.Hour}, 100), 5},
 		"two panics": {func() []*tenant {
 			panics := tenant{reason: "panic", isNamed: true}
 			return slices.Concat(one(panics, 9)(), one(panics, 7)())
