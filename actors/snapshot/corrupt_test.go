@@ -14,6 +14,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 // publishSix publishes checkpoints 1 to 6 in several volumes. Each but the first refers to some segments of the one
@@ -31,6 +32,11 @@ func publishSix(t *testing.T, s *Store) {
 // TestDamage flips a bit in a random file, truncates it or removes it, in a closed directory and in one that a crash
 // has left. A restart must get the bytes that were written, or an error.
 func TestDamage(t *testing.T) {
+	t.Parallel()
+	writers.Each(t, testDamage)
+}
+
+func testDamage(t *testing.T) {
 	t.Parallel()
 	rounds := long.Cases(10, 60, 200)
 	closed, crashed := t.TempDir(), t.TempDir()
@@ -179,6 +185,11 @@ func readAll(t *testing.T, s *Store, m *Manifest) bool {
 // whole checkpoint and use no number twice.
 func TestNumbersAfterLoss(t *testing.T) {
 	long.Gate(t)
+	t.Parallel()
+	writers.Each(t, testNumbersAfterLoss)
+}
+
+func testNumbersAfterLoss(t *testing.T) {
 	t.Parallel()
 	for _, lose := range [][]string{
 		{catalogueName},

@@ -10,11 +10,17 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 // TestUnfinishedVolume opens a directory with a volume whose creation a crash has interrupted. The volume is empty,
 // so it must be removed and not reported as damage.
 func TestUnfinishedVolume(t *testing.T) {
+	t.Parallel()
+	writers.Each(t, testUnfinishedVolume)
+}
+
+func testUnfinishedVolume(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := openTest(t, dir)
@@ -40,18 +46,23 @@ func TestUnfinishedVolume(t *testing.T) {
 // there. Each copy must have the new checkpoint or the one before, whole, and no damage.
 func TestCutOffAnywhere(t *testing.T) {
 	t.Parallel()
+	writers.Each(t, testCutOffAnywhere)
+}
+
+func testCutOffAnywhere(t *testing.T) {
+	t.Parallel()
 	cfg := testConfig(t, t.TempDir())
 	cfg.Retain = 1
 	var copies []string
 	copying := false
-	cfg.disk.Fault = func(string, string) error {
+	cfg.disk.Fault = writers.Fault(t, func(string, string) error {
 		if copying {
 			dir := filepath.Join(t.TempDir(), "state")
 			copyOpenDir(t, dir, cfg.Dir)
 			copies = append(copies, dir)
 		}
 		return nil
-	}
+	})
 	s, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -85,6 +96,11 @@ func TestCutOffAnywhere(t *testing.T) {
 // TestMoveIsCutOff makes the directory that a power cut leaves while segments are moved: they are in two volumes, but
 // in the second one their values have not reached the disk. The store must read them from the first.
 func TestMoveIsCutOff(t *testing.T) {
+	t.Parallel()
+	writers.Each(t, testMoveIsCutOff)
+}
+
+func testMoveIsCutOff(t *testing.T) {
 	t.Parallel()
 	s := openTest(t, t.TempDir())
 	o := begin(t, s)

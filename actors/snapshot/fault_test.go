@@ -16,6 +16,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 // A point is a kind of call to the system or to Badger that may fail: in one phase of the scenario, for one kind of
@@ -89,7 +90,7 @@ func (sc *scenario) do(phase string, part func() error) {
 
 func (sc *scenario) config() Config {
 	cfg := testConfig(sc.t, sc.dir)
-	cfg.disk.Fault = sc.f.fault
+	cfg.disk.Fault = writers.Fault(sc.t, sc.f.fault)
 	return cfg
 }
 
@@ -238,6 +239,11 @@ var allFaults = flag.Bool("faults.all", false, "TestFaults tries every point ins
 // may be lost, no failure may be reported as damage, and the failed operation must succeed when it is tried again, in
 // the same process or in the next.
 func TestFaults(t *testing.T) {
+	t.Parallel()
+	writers.Each(t, testFaults)
+}
+
+func testFaults(t *testing.T) {
 	t.Parallel()
 	all := &faults{seen: map[point]int{}}
 	runScenario(t, all)

@@ -11,18 +11,21 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 const fileSizeDirEnv = "FLYBALL_SNAPSHOT_FILE_SIZE_DIR"
 
 // TestFileSizeLimit runs exceedFileSize in another process, because the limit applies to every file that a
 // process writes, and "go test" logs the files that a test opens.
-func TestFileSizeLimit(t *testing.T) {
+func TestFileSizeLimit(t *testing.T) { writers.Each(t, testFileSizeLimit) }
+
+func testFileSizeLimit(t *testing.T) {
 	if dir := os.Getenv(fileSizeDirEnv); dir != "" {
 		exceedFileSize(t, dir)
 		return
 	}
-	cmd := exec.Command(os.Args[0], "-test.run=^TestFileSizeLimit$", "-test.v")
+	cmd := exec.Command(os.Args[0], "-test.run="+t.Name(), "-test.v")
 	cmd.Env = append(os.Environ(), fileSizeDirEnv+"="+t.TempDir())
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)
@@ -80,12 +83,14 @@ func fill(s *Store, g Generation, id uint64) error {
 const fullDirEnv = "FLYBALL_SNAPSHOT_FULL_DIR"
 
 // TestDiskFull runs fillDisk in a user namespace, in which it may mount a small file system.
-func TestDiskFull(t *testing.T) {
+func TestDiskFull(t *testing.T) { writers.Each(t, testDiskFull) }
+
+func testDiskFull(t *testing.T) {
 	if dir := os.Getenv(fullDirEnv); dir != "" {
 		fillDisk(t, dir)
 		return
 	}
-	cmd := exec.Command(os.Args[0], "-test.run=^TestDiskFull$", "-test.v")
+	cmd := exec.Command(os.Args[0], "-test.run="+t.Name(), "-test.v")
 	cmd.Env = append(os.Environ(), fullDirEnv+"="+t.TempDir())
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:  syscall.CLONE_NEWUSER | syscall.CLONE_NEWNS,

@@ -15,13 +15,16 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 const crashDirEnv = "FLYBALL_SNAPSHOT_CRASH_DIR"
 
 // TestCrash repeatedly kills a process that writes checkpoints to a directory. The directory must always have the last
 // published checkpoint, whole, and must not use the number of a begun one again.
-func TestCrash(t *testing.T) {
+func TestCrash(t *testing.T) { writers.Each(t, testCrash) }
+
+func testCrash(t *testing.T) {
 	if dir := os.Getenv(crashDirEnv); dir != "" {
 		writeUntilKilled(t, dir)
 		return
@@ -69,7 +72,7 @@ func TestCrash(t *testing.T) {
 func runAndKill(t *testing.T, dir string, checkpoints int) (published, begun uint64) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestCrash$")
+	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run="+t.Name())
 	cmd.Env = append(os.Environ(), crashDirEnv+"="+dir)
 	out, err := cmd.StdoutPipe()
 	if err != nil {

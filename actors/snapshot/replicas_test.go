@@ -12,6 +12,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 // A localReplica keeps a copy in another directory and checks it after each change.
@@ -110,6 +111,11 @@ func (m *localReplica) check(c Change) {
 func TestReplica(t *testing.T) {
 	long.Gate(t)
 	t.Parallel()
+	writers.Each(t, testReplica)
+}
+
+func testReplica(t *testing.T) {
+	t.Parallel()
 	cfg := testConfig(t, t.TempDir())
 	cfg.Retain = 2
 	s, err := Open(cfg)
@@ -159,6 +165,11 @@ func TestReplica(t *testing.T) {
 // TestReplicaFails publishes checkpoints while a replica fails. Publish must fail until the replica is removed.
 func TestReplicaFails(t *testing.T) {
 	long.Gate(t)
+	t.Parallel()
+	writers.Each(t, testReplicaFails)
+}
+
+func testReplicaFails(t *testing.T) {
 	t.Parallel()
 	s := openTest(t, t.TempDir())
 	o := begin(t, s)

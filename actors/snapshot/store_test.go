@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 const testFlow = "wordcount"
@@ -22,7 +23,7 @@ const testFlow = "wordcount"
 func testConfig(t testing.TB, dir string) Config {
 	t.Helper()
 	return Config{
-		Dir: dir, Flow: testFlow, volumeBytes: 1 << 20,
+		Dir: dir, Flow: testFlow, volumeBytes: 1 << 20, disk: volume.Disk{Fault: writers.Fault(t, nil)},
 		Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	}
 }

@@ -6,12 +6,18 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/test/kit/platform"
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 // TestDirectoryVanishes removes the state directory while the store is open. Close must return, with an error that
 // names the directory.
 func TestDirectoryVanishes(t *testing.T) {
 	platform.NeedUnix(t, "the rules for open files")
+	t.Parallel()
+	writers.Each(t, testDirectoryVanishes)
+}
+
+func testDirectoryVanishes(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s, err := Open(testConfig(t, dir))
@@ -32,6 +38,11 @@ func TestDirectoryVanishes(t *testing.T) {
 // directory is back, although the open files can still be written.
 func TestNothingIsPublishedElsewhere(t *testing.T) {
 	platform.NeedUnix(t, "the rules for open files")
+	t.Parallel()
+	writers.Each(t, testNothingIsPublishedElsewhere)
+}
+
+func testNothingIsPublishedElsewhere(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir() + "/state"
 	s, err := Open(testConfig(t, dir))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/test/kit/platform"
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 // describeDir returns the names, modes, modification times and contents of all files below dir.
@@ -45,7 +46,9 @@ func describeDir(t *testing.T, dir string) string {
 
 // TestView views a closed directory and one that a crash has left. The view must show the same latest checkpoint as
 // Open and change nothing.
-func TestView(t *testing.T) {
+func TestView(t *testing.T) { writers.Each(t, testView) }
+
+func testView(t *testing.T) {
 	platform.SetTempDir(t, filepath.Join(t.TempDir(), "missing"))
 	dir := t.TempDir()
 	s, err := Open(testConfig(t, dir))

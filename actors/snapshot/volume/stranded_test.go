@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 // openBelow returns the files below a directory that the process has open, even if they are deleted.
@@ -51,8 +53,13 @@ func strandedBy(t *testing.T, failing string) *Volume {
 }
 
 // TestStranded checks that a volume that could not be sealed keeps its records, and in the end no open file.
-func TestStranded(t *testing.T) {
+func TestStranded(t *testing.T) { writers.Each(t, testStranded) }
+
+func testStranded(t *testing.T) {
 	for _, call := range []string{"badger commit", "badger sync", "write"} {
+		if call == "badger commit" && writers.IsPlain(t) { // its calls are writes
+			continue
+		}
 		t.Run(call, func(t *testing.T) {
 			v := strandedBy(t, call)
 			again, err := Open(Disk{}, v.dir, testLog(t))
@@ -75,7 +82,9 @@ func TestStranded(t *testing.T) {
 }
 
 // TestStrandedMovedAside checks that the removal of another directory with the same name spares the records.
-func TestStrandedMovedAside(t *testing.T) {
+func TestStrandedMovedAside(t *testing.T) { writers.Each(t, testStrandedMovedAside) }
+
+func testStrandedMovedAside(t *testing.T) {
 	v := strandedBy(t, "badger sync")
 	aside := v.dir + "-aside"
 	if err := os.Rename(v.dir, aside); err != nil {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/platform"
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 // content returns n pseudorandom bytes that depend on i.
@@ -43,9 +44,13 @@ func testLog(t testing.TB) *slog.Logger { return slog.New(slog.NewTextHandler(t.
 
 func create(t testing.TB, d Disk) *Volume {
 	t.Helper()
+	d.Fault = writers.Fault(t, d.Fault)
 	v, err := Create(d, filepath.Join(t.TempDir(), "volume"), 4<<20, 1<<20, testLog(t))
 	if err != nil {
 		t.Fatal(err)
+	}
+	if _, isPlain := v.writer.(*plainWriter); writers.IsPlain(t) && !isPlain {
+		t.Fatalf("the volume has a %T, want the plain writer", v.writer)
 	}
 	return v
 }
@@ -109,7 +114,9 @@ func crashed(t testing.TB, v *Volume) string {
 }
 
 // TestLife reads a volume while it is written, sealed, opened again, and recovered from a crash.
-func TestLife(t *testing.T) {
+func TestLife(t *testing.T) { writers.Each(t, testLife) }
+
+func testLife(t *testing.T) {
 	v := create(t, Disk{})
 	fill(t, v, 0, 50)
 	checkWhole(t, v, 50)
@@ -151,7 +158,9 @@ func TestLife(t *testing.T) {
 }
 
 // TestFull writes records until no more fit, few long ones and many short ones. Each record that fits must be written.
-func TestFull(t *testing.T) {
+func TestFull(t *testing.T) { writers.Each(t, testFull) }
+
+func testFull(t *testing.T) {
 	for _, size := range []int{0, 255, 256, 60_000} {
 		v := create(t, Disk{})
 		n := 0
@@ -175,7 +184,9 @@ func TestFull(t *testing.T) {
 
 // TestLostValues truncates the value log, as a power cut does if keys have reached the disk before their values. The
 // synced records must be there, and the others must be reported as damaged.
-func TestLostValues(t *testing.T) {
+func TestLostValues(t *testing.T) { writers.Each(t, testLostValues) }
+
+func testLostValues(t *testing.T) {
 	v := create(t, Disk{})
 	fill(t, v, 0, 20)
 	durable := v.used
@@ -204,7 +215,9 @@ func TestLostValues(t *testing.T) {
 }
 
 // TestDamagedLength damages the length of a value. Reading it must fail, and Close must return.
-func TestDamagedLength(t *testing.T) {
+func TestDamagedLength(t *testing.T) { writers.Each(t, testDamagedLength) }
+
+func testDamagedLength(t *testing.T) {
 	v := create(t, Disk{})
 	value := content(1, 300)
 	if _, err := v.Write([]Record{{key(1, value), value}}); err != nil {
@@ -231,7 +244,9 @@ func TestDamagedLength(t *testing.T) {
 
 // TestDamage flips a bit in a random file, truncates it or removes it, in a sealed volume and in one that is not.
 // Badger must neither end the process nor hang, and a read must return the value that was written or an error.
-func TestDamage(t *testing.T) {
+func TestDamage(t *testing.T) { writers.Each(t, testDamage) }
+
+func testDamage(t *testing.T) {
 	rounds := long.Cases(20, 60, 200)
 
 	v := create(t, Disk{})
@@ -372,7 +387,9 @@ func TestBadgerDoesNotOpen(t *testing.T) {
 
 // TestReadAgain moves the value log of a sealed volume away for a while. Reading must fail, but not with ErrChecksum,
 // and succeed once the file is back.
-func TestReadAgain(t *testing.T) {
+func TestReadAgain(t *testing.T) { writers.Each(t, testReadAgain) }
+
+func testReadAgain(t *testing.T) {
 	v := create(t, Disk{})
 	fill(t, v, 0, 10)
 	if err := v.Suspend(); err != nil {

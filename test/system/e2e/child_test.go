@@ -12,8 +12,10 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/wire/wiretest/fabric"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/test/kit/law"
 	"github.com/flyball-stream/flyball/test/kit/process"
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 // A child says what a process does. With Args it runs a command line, and otherwise one flow.
@@ -34,8 +36,9 @@ type child struct {
 	Hosts          int    // within the process; must not change between runs with the same state
 	FileLimit      uint64 // largest size of a file in bytes; 0 is no limit
 	Backoff        time.Duration
-	Attempts       int // restarts after failures; 0 is none
-	UserAttempts   int // restarts after failures of user code; 0 is none
+	Attempts       int  // restarts after failures; 0 is none
+	UserAttempts   int  // restarts after failures of user code; 0 is none
+	PlainWriter    bool // its volumes do without Badger
 	Args           []string
 	Trap           trap // of a node
 }
@@ -60,6 +63,9 @@ func (c child) splitBytes() int64 {
 func TestMain(m *testing.M) {
 	os.Exit(process.Main(m, func(c child) (report, bool) {
 		r := report{}
+		if c.PlainWriter {
+			failpoint.Handle(writers.RefuseBadger)
+		}
 		if c.Args != nil {
 			r = c.runCommand()
 		} else {

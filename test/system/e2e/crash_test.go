@@ -23,7 +23,8 @@ import (
 var crashTime = flag.Duration("crash.time", 0, "how long TestCrash goes on with further kills")
 
 // TestCrash kills flows at random moments and at fault points of checkpoints. It compares the output after each kill
-// and at the end of the input. Between two runs the parallelism and the policy may change.
+// and at the end of the input. Between two runs the parallelism and the policy may change, and the writers of volumes
+// take turns.
 func TestCrash(t *testing.T) {
 	t.Parallel()
 	kills := cmp.Or(*trials, long.Cases(5, 10, 50))
@@ -75,6 +76,7 @@ func (x *crasher) runFlow(t *testing.T, maxKills int) {
 		if x.rnd.IntN(2) == 0 {
 			c.Parallelism = 1 + x.rnd.IntN(5)
 		}
+		c.PlainWriter = x.kills%2 == 1
 		c.Law = law.Names()[x.rnd.IntN(len(law.Names()))]
 		if !x.kill(t, c) {
 			break

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 // A killedRun is a copy of the state and output of a flow that was killed.
@@ -94,6 +95,11 @@ func (r killedRun) resume(t *testing.T, in input) outcome {
 // TestFlippedBits flips one bit of the state in each trial.
 func TestFlippedBits(t *testing.T) {
 	t.Parallel()
+	writers.Each(t, testFlippedBits)
+}
+
+func testFlippedBits(t *testing.T) {
+	t.Parallel()
 	in := newInput(t, faultFlights, false)
 	c := runHalf(t, in)
 	rnd := rand.New(rand.NewPCG(*seed, 2))
@@ -128,6 +134,11 @@ func TestFlippedBits(t *testing.T) {
 
 // TestTornFiles truncates, empties and removes each file of the state in turn, and replaces it by a directory.
 func TestTornFiles(t *testing.T) {
+	t.Parallel()
+	writers.Each(t, testTornFiles)
+}
+
+func testTornFiles(t *testing.T) {
 	t.Parallel()
 	in := newInput(t, faultFlights, false)
 	c := runHalf(t, in)

@@ -14,6 +14,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/flyball-stream/flyball/test/kit/process"
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 const faultFlights = 30_000
@@ -29,6 +30,8 @@ func runHalf(t *testing.T, in input) child {
 			In: in.path, Out: filepath.Join(dir, "out"), State: filepath.Join(dir, "state"),
 			Parallelism: 2, Split: 128 << 10, Rate: 5_000, Interval: interval,
 			Death: process.Death{Point: "inject", Nth: 5}, // when the fourth checkpoint is committed
+
+			PlainWriter: writers.IsPlain(t),
 		}
 		if p := run(t, c); p.Err != "" {
 			t.Fatalf("child: got %+v, want it to be killed", p.report)

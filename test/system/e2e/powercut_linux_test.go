@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/test/kit/long"
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 var allCommit = flag.Bool("commits", false, "let each flow of TestPowerCut commit between checkpoints")
@@ -33,6 +34,11 @@ const cutsPerRun = 8
 // Every other flow commits between checkpoints, to a sink outside that disk. What it has published there outlasts the
 // cut, so a commit that the disk has lost shows as repeated lines.
 func TestPowerCut(t *testing.T) {
+	t.Parallel()
+	writers.Each(t, testPowerCut)
+}
+
+func testPowerCut(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Skip("only root may mount a file system")
@@ -73,7 +79,7 @@ func cutPower(t *testing.T, in input, rnd *rand.Rand, disk string, n int, commit
 	runTool(t, "mkfs.ext4", "-q", disk)
 	dir, unmount := mountImage(t, disk)
 	defer unmount()
-	c := childIn(dir, in)
+	c := childIn(t, dir, in)
 	c.Rate, c.Interval = 25_000, time.Duration(5+rnd.IntN(30))*time.Millisecond
 	c.Attempts, c.UserAttempts, c.Backoff = 2, 2, time.Millisecond
 	if rnd.IntN(2) == 0 {
@@ -134,10 +140,10 @@ func filesIn(dir, pattern string) []string {
 }
 
 // childIn returns a child with its state and output in a directory.
-func childIn(dir string, in input) child {
+func childIn(t *testing.T, dir string, in input) child {
 	return child{
 		In: in.path, Out: filepath.Join(dir, "out"), State: filepath.Join(dir, "state"),
-		Parallelism: 2, Split: 128 << 10,
+		Parallelism: 2, Split: 128 << 10, PlainWriter: writers.IsPlain(t),
 	}
 }
 
@@ -201,7 +207,7 @@ func wantCounts(t *testing.T, in input) oracle {
 func resumeOnImage(t *testing.T, in input, image string, commits bool) {
 	dir, unmount := mountImage(t, image)
 	defer unmount()
-	c := childIn(dir, in)
+	c := childIn(t, dir, in)
 	if commits {
 		c.Counts, c.CommitGap, c.Arrivals = countsOf(image), time.Millisecond, 1e6
 	}

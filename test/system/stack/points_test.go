@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/test/kit/writers"
 )
 
 // Points of package failpoint that the simulator acts on. TestPointsExist checks the names.
@@ -85,6 +86,9 @@ func (w *world) ailmentOf(m *machine) (sum ailment) {
 	return sum
 }
 
+// plainMachine has a file system that Badger cannot use, so its volumes have the plain writer.
+const plainMachine = "n2"
+
 // passPoint is the handler of package failpoint.
 func (w *world) passPoint(point, where string) error {
 	p := w.processAt(where)
@@ -96,6 +100,11 @@ func (w *world) passPoint(point, where string) error {
 		time.Sleep(time.Duration(w.cluster.number("encode")) * time.Microsecond)
 	case taskFill:
 		time.Sleep(w.cluster.duration("fill"))
+	}
+	if p.name == plainMachine && !p.isDead() {
+		if err := writers.RefuseBadger(point, where); err != nil {
+			return err
+		}
 	}
 	return w.pass(p, point, where)
 }
