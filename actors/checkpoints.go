@@ -14,6 +14,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 )
 
 // checkpoints keeps the checkpoints of a job on all hosts of an attempt. Every host has all manifests or excerpts of
@@ -29,6 +30,7 @@ type checkpoints struct {
 
 	savepointsShared bool     // all hosts have the manifests of the savepoints
 	scattered        []uint64 // savepoints of which only replicas have a part
+	deviceErrors     int      // of the copies of the first one
 	// copying is a semaphore, held while the missing parts of savepoints are copied.
 	copying chan struct{}
 	keepers atomic.Pointer[keepers] // of the latest save
@@ -243,6 +245,9 @@ func (c *checkpoints) notifySources(ctx context.Context, checkpoint uint64) erro
 	return err
 }
 
+// maxDeviceErrors is how many copies of a savepoint a device must fail before that counts as a bad sector.
+const maxDeviceErrors = 3
+
 // copySavepoints writes the parts of savepoints that only replicas have into the store of this host. Its own
 // replicas then have them, too. It returns at once if another call is still copying.
 func (c *checkpoints) copySavepoints(ctx context.Context) error {
@@ -255,10 +260,15 @@ func (c *checkpoints) copySavepoints(ctx context.Context) error {
 	for len(c.scattered) > 0 {
 		copySavepointPoint.Hit()
 		id := c.scattered[0]
-		if err := c.copySavepoint(ctx, id); err != nil && !isUnreadable(c.job, id, err) {
+		err := c.copySavepoint(ctx, id)
+		if volume.FailedDevice(err) {
+			c.deviceErrors++
+		}
+		mayPass := volume.FailedDevice(err) && c.deviceErrors < maxDeviceErrors
+		if mayPass || err != nil && !isUnreadable(c.job, id, err) {
 			return fmt.Errorf("copy savepoint %d: %w", id, err)
 		}
-		c.scattered = c.scattered[1:]
+		c.scattered, c.deviceErrors = c.scattered[1:], 0
 		c.job.stats.setScattered(c.scattered)
 	}
 	return nil

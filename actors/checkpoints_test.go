@@ -5,12 +5,15 @@ import (
 	"errors"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
@@ -119,4 +122,41 @@ func TestSavepointComesHome(t *testing.T) {
 			t.Errorf("from the savepoint: got %d counts, want %d", n, 900-before)
 		}
 	})
+}
+
+// TestSavepointComesHomeAfterFailedReads has errors that say nothing about the savepoint, which one epoch must outlast.
+func TestSavepointComesHomeAfterFailedReads(t *testing.T) {
+	for fault, times := range map[error]int32{syscall.EIO: 2, syscall.EMFILE: 5} {
+		virtual.Test(t, func(t *testing.T) {
+			dir := t.TempDir()
+			e := epochs{t: t, out: newLedger[operator.Entry[int, int64]]()}
+			e.cfg = Config{Dir: dir, Hosts: 3, Parallelism: 3, CheckpointInterval: 100 * time.Millisecond}
+			e.next()
+			time.Sleep(time.Second)
+			id, err := e.run.Savepoint(t.Context(), "keep")
+			if err != nil {
+				t.Fatal(err)
+			}
+			e.run.end(true)
+
+			var isCopying atomic.Bool
+			var reads atomic.Int32
+			replica := filepath.Join(dir, "host-3")
+			defer failpoint.Handle(func(_, path string) error {
+				if isCopying.Load() && strings.HasPrefix(path, replica) && reads.Add(1) <= times {
+					return fault
+				}
+				return nil
+			})()
+			e.cfg.Dir, e.cfg.Hosts, e.cfg.Replicas = filepath.Join(dir, "host-2"), 2, copiesOf(t, dir, replica)
+			e.cfg.Faults = func(point string) { isCopying.CompareAndSwap(false, point == env.BeforeCollect) }
+			e.next()
+			time.Sleep(2 * time.Second)
+			if reads.Load() <= times {
+				t.Errorf("%v: got %d reads, want more than %d", fault, reads.Load(), times)
+			}
+			e.check(id, "", 1)
+			e.run.end(true)
+		})
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/internal/commitlog"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/snapshot/volume"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -55,10 +56,21 @@ type stateReader struct {
 	*prospect
 	dir    string
 	bucket *bucket.Reader // nil without a bucket
+	failed *error         // the first read that has failed, although the data may be there
 }
 
 func (p *prospect) reader(cfg Config) stateReader {
-	return stateReader{p, cfg.Dir, bucket.NewReader(cfg.Bucket, cfg.Logger)}
+	return stateReader{p, cfg.Dir, bucket.NewReader(cfg.Bucket, cfg.Logger), new(error)}
+}
+
+// note remembers the error of a read, unless it shows that the data is missing or damaged.
+func (s stateReader) note(err error) {
+	d, isDamage := errors.AsType[snapshot.Damage](err)
+	isGone := errors.Is(err, snapshot.ErrNotFound) || isDamage && !d.MayPass() ||
+		errors.As(err, new(*commitlog.FileError)) && !volume.FailedIO(err)
+	if !isGone && *s.failed == nil {
+		*s.failed = err
+	}
 }
 
 // load returns a checkpoint.
@@ -71,8 +83,9 @@ func (s stateReader) load(ctx context.Context, id uint64) (m *snapshot.Manifest,
 		m, err = s.store.Load(id)
 	}
 	if errors.Is(err, snapshot.ErrNotFound) && s.bucket != nil {
-		return s.bucket.Load(ctx, id)
+		m, err = s.bucket.Load(ctx, id)
 	}
+	s.note(err)
 	return m, err
 }
 
@@ -82,18 +95,22 @@ func (s stateReader) isInBucket(ctx context.Context, id uint64) bool {
 		return false
 	}
 	_, err := s.bucket.Load(ctx, id)
+	s.note(err)
 	return err == nil
 }
 
 // readLog returns the log of a checkpoint, at least up to a number. It returns nil if that is not kept.
 func (s stateReader) readLog(ctx context.Context, base *snapshot.Manifest, upto uint64) ([]*commitlog.File, error) {
 	if base.HasLogInBucket() {
-		return s.bucket.ReadLog(ctx, base, upto)
+		files, err := s.bucket.ReadLog(ctx, base, upto)
+		s.note(err)
+		return files, err
 	}
 	files, err := snapshot.ReadLog(s.dir, base, upto)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
+	s.note(err)
 	return files, err
 }
 

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -324,5 +325,40 @@ func TestRefusedReturn(t *testing.T) {
 		if after := files(); after != before {
 			t.Errorf("the refused start has changed\n%s\nto\n%s", before, after)
 		}
+	})
+}
+
+// TestFailedReadOffersNoRemedy fails each read of the bucket in turn. No error may advise to give up the lost output.
+func TestFailedReadOffersNoRemedy(t *testing.T) {
+	t.Parallel()
+	virtual.Test(t, func(t *testing.T) {
+		f, store := newLossyFlow(t), blobtest.NewMemory()
+		f.cfg.Bucket = &Bucket{Store: store, URL: "mem://flow"}
+		r, _ := f.lose(100*time.Second, 51*time.Second, 0, 1)
+		want, _ := lossy.Remedy(t, failure(r), lossy.Rewrite)
+
+		searches := 0
+		for name := range store.Objects() {
+			store.Before(func(_ context.Context, op blobtest.Op, read string) error {
+				if op == blobtest.Get && read == name {
+					return operator.Permanent(errors.New("access denied"))
+				}
+				return nil
+			})
+			_, err := f.plan(0, operator.Consent{})
+			if text := fmt.Sprint(err); strings.Contains(text, "the search for a way back has failed") {
+				searches++
+			} else if !strings.Contains(text, "access denied") {
+				if from, _ := lossy.Remedy(t, err, lossy.Rewrite); from != want {
+					t.Errorf("without %s: got %v, want -from %d", name, err, want)
+				}
+			}
+		}
+		if searches == 0 {
+			t.Error("no search has met a failed read")
+		}
+		store.Before(nil)
+		f.follow(failure(f.start(0, operator.Consent{})), lossy.Rewrite, operator.Consent{})
+		f.wantExact()
 	})
 }

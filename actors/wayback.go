@@ -62,7 +62,11 @@ func (v *verdict) addWayBack(ctx context.Context, p *prospect, l *layout, cfg Co
 	for _, err := range slices.Backward(v.refusals) {
 		if task, ok := errors.AsType[*message.TaskError](err); ok && errors.As(err, new(*operator.LostOutput)) {
 			w := wayBack{p.reader(cfg), l, cfg, t, lossesIn(v.refusals)}
-			task.Err = fmt.Errorf("%w; %s", task.Err, w.remedies(ctx))
+			remedies := w.remedies(ctx)
+			if *w.failed != nil { // they might give up output that can be written again
+				remedies = fmt.Sprintf("the search for a way back has failed: %v; start again to get the remedies", *w.failed)
+			}
+			task.Err = fmt.Errorf("%w; %s", task.Err, remedies)
 			return
 		}
 	}

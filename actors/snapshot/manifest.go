@@ -279,10 +279,11 @@ func (d Damage) Error() string {
 // Unwrap returns Err.
 func (d Damage) Unwrap() error { return d.Err }
 
-// MayPass reports whether the system has failed to read a manifest, so that the next read may succeed. An I/O error
-// of a segment or of a replica does not count, because it may be a bad sector.
+// MayPass reports whether the system has failed to read a file, so that the next read may succeed. An error of the
+// device counts only for a manifest. In a segment or a replica it may be a bad sector.
 func (d Damage) MayPass() bool {
-	return d.Path == manifestIn(filepath.Dir(d.Path), d.Checkpoint) && volume.FailedIO(d.Err)
+	isManifest := d.Path == manifestIn(filepath.Dir(d.Path), d.Checkpoint)
+	return volume.FailedIO(d.Err) && (isManifest || !volume.FailedDevice(d.Err))
 }
 
 // Splits returns the splits of all sources. It returns nil for a nil manifest.
