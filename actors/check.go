@@ -118,6 +118,7 @@ func (p *prospect) checkOnly(ctx context.Context, l *layout, cfg Config, t opera
 	defer cancel()
 	g := l.plan.Graph
 	v.add(bucket.CheckLogIsReachable(cfg.Bucket, p.manifest, cfg.From))
+	v.add(p.checkLostCommits(g))
 	if cfg.Bucket != nil && cfg.Bucket.IsLeased && !p.isOwned {
 		p.manifest = restore.AfterHandover(p.manifest, g)
 	}

@@ -1,9 +1,11 @@
 package actors
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,6 +22,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/test/kit/lossy"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -34,10 +37,11 @@ type freshLedger struct {
 	*ledger[operator.Entry[int, int64]]
 	cost     operator.CommitCost
 	recovery *operator.Recovery // the latest
+	claims   bool
 }
 
 func newFreshLedger() freshLedger {
-	return freshLedger{newLedger[operator.Entry[int, int64]](), operator.Cheap, new(operator.Recovery)}
+	return freshLedger{ledger: newLedger[operator.Entry[int, int64]](), cost: operator.Cheap, recovery: new(operator.Recovery)}
 }
 
 func (l freshLedger) CommitCost() operator.CommitCost { return l.cost }
@@ -53,7 +57,12 @@ func (l freshLedger) wentBack() bool { return newestOf(l.recovery.Kept) > l.reco
 func (l freshLedger) build(g *dataflow.Graph) {
 	in := dataflow.Read(g, "in", &scripted{splits: map[string][]cue{"a": liveCues()}, order: []string{"a"}, endless: true})
 	byKey := dataflow.KeyBy(in, "key", func(e ev) int { return e.Key })
-	dataflow.Write(dataflow.Rolling(byKey, "count", agg.Count[ev]()), "out", l)
+	counts := dataflow.Rolling(byKey, "count", agg.Count[ev]())
+	if l.claims {
+		dataflow.Write(counts, "out", claimingLedger{l})
+	} else {
+		dataflow.Write(counts, "out", l)
+	}
 }
 
 func (l freshLedger) graph(t *testing.T) *plan.Graph {
@@ -208,12 +217,18 @@ func TestReadersSeeLog(t *testing.T) {
 	})
 }
 
+// A claimingLedger declares that it checks its target.
+type claimingLedger struct{ freshLedger }
+
+func (claimingLedger) Claim(context.Context, operator.Recovery) error { return nil }
+
 // TestDamagedLogIsReported has one host, because a restore would use the logs of others.
 func TestDamagedLogIsReported(t *testing.T) {
 	t.Parallel()
 	for _, damage := range []func(string) error{os.Remove, func(path string) error { return os.Truncate(path, 2000) }} {
 		virtual.Test(t, func(t *testing.T) {
 			out, cfg := newFreshLedger(), Config{Dir: t.TempDir(), CommitGap: freshGap, Hosts: 1}
+			out.claims = true
 			r := runJob(t, cfg, out.build)
 			time.Sleep(time.Second)
 			cfg.Dir = crashImage(t, r)
@@ -238,6 +253,69 @@ func TestDamagedLogIsReported(t *testing.T) {
 			}
 			if !out.wentBack() || newestOf(out.recovery.Kept) < last {
 				t.Errorf("the sink was not told of the lost commits: %+v", out.recovery)
+			}
+		})
+	}
+}
+
+// TestDamagedLogNeedsConsent has a sink that does not check its target.
+func TestDamagedLogNeedsConsent(t *testing.T) {
+	t.Parallel()
+	virtual.Test(t, func(t *testing.T) {
+		out, cfg := newFreshLedger(), Config{Dir: t.TempDir(), CommitGap: freshGap, Hosts: 1}
+		r := runJob(t, cfg, out.build)
+		time.Sleep(time.Second)
+		cfg.Dir = crashImage(t, r)
+		if err := os.Truncate(logsIn(cfg.Dir)[0], 2000); err != nil {
+			t.Fatal(err)
+		}
+		had := len(out.all())
+		_, planned := Resume(out.graph(t), Config{Dir: cfg.Dir})
+		for _, err := range []error{planned, failure(runJob(t, cfg, out.build))} {
+			cfg.From, cfg.Consent = lossy.Remedy(t, err, "to accept that")
+		}
+		if len(out.all()) != had {
+			t.Errorf("the refused start has written %d records", len(out.all())-had)
+		}
+
+		r = runJob(t, cfg, out.build)
+		time.Sleep(time.Second)
+		r.end(true)
+		if !out.wentBack() || len(out.all()) == had {
+			t.Errorf("after the remedy the sink has got %+v, and %d more records", out.recovery, len(out.all())-had)
+		}
+	})
+}
+
+// TestGarbledLastCommitIsReported damages the last record of a log whose header does not note it, as in a replica.
+func TestGarbledLastCommitIsReported(t *testing.T) {
+	t.Parallel()
+	const noteAt = 20
+	for _, hosts := range []int{1, 2} {
+		virtual.Test(t, func(t *testing.T) {
+			out, cfg := newFreshLedger(), Config{Dir: t.TempDir(), CommitGap: freshGap, Hosts: hosts, Parallelism: 2}
+			r := runJob(t, cfg, out.build)
+			time.Sleep(time.Second)
+			cfg.Dir = crashImage(t, r)
+			path := logsIn(cfg.Dir)[0]
+			b, err := os.ReadFile(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			b[noteAt]++
+			b[len(b)-1]++
+			if err := os.WriteFile(path, b, 0o600); err != nil {
+				t.Fatal(err)
+			}
+
+			var logged bytes.Buffer
+			cfg.Logger = slog.New(slog.NewTextHandler(&logged, nil))
+			r = runJob(t, cfg, out.build)
+			time.Sleep(100 * time.Millisecond)
+			r.Cancel()
+			r.halt()
+			if strings.Count(logged.String(), "the last record of the commit log is unreadable") != 1 {
+				t.Errorf("%d hosts: got the log %q, want one warning", hosts, &logged)
 			}
 		})
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"slices"
 
@@ -20,7 +21,16 @@ import (
 var foldPoint = failpoint.New("snapshot.fold")
 
 // A LogEnd has the numbers of the last two records in a copy of a log. The base stands for missing ones.
-type LogEnd struct{ Previous, Last uint64 }
+type LogEnd struct {
+	Previous, Last uint64
+	IsGarbled      bool // an unreadable record follows; see [commitlog.File.IsGarbled]
+}
+
+// WarnOfGarbledEnd reports that a log may have lost a published commit. Where names its directory or host.
+func WarnOfGarbledEnd(log *slog.Logger, where string, end LogEnd) {
+	log.Warn("the last record of the commit log is unreadable, and is left out; unless a power cut has torn it, it "+
+		"is damaged, and its output may repeat; check the disk", "in", where, "after", end.Last)
+}
 
 // A Fold is the result of folding the log of one store, or of several.
 type Fold struct {
@@ -68,11 +78,12 @@ func (s *Store) LogEnd(base commitlog.Base) (LogEnd, error) {
 }
 
 func endOf(base commitlog.Base, files []*commitlog.File) LogEnd {
-	end := LogEnd{base.Checkpoint, base.Checkpoint}
+	end := LogEnd{Previous: base.Checkpoint, Last: base.Checkpoint}
 	for _, f := range files {
 		for _, r := range f.Records {
-			end = LogEnd{end.Last, r.ID}
+			end.Previous, end.Last = end.Last, r.ID
 		}
+		end.IsGarbled = f.IsGarbled
 	}
 	return end
 }
@@ -279,6 +290,9 @@ func (s *Store) foldAfter(base Info) error {
 	if err != nil {
 		s.noteLogDamage(err)
 		return err
+	}
+	if end := endOf(base.LogBase(), files); end.IsGarbled {
+		WarnOfGarbledEnd(s.cfg.Logger, s.cfg.Dir, end)
 	}
 	upto := uint64(0)
 	for _, f := range files {

@@ -30,4 +30,7 @@
 // before a valid one is damage. That leaves damage to the last record, and the loss of a file's end. To tell these from
 // a crash, the owner notes the synced length in the header after each sync. The note needs no extra sync, because
 // it is true whenever it reaches the disk.
+//
+// A replica only appends, so it has no such note, and a power cut may take the owner's last one. There a last record
+// with wrong bytes may be either, so readers leave it out and report it; see [File.IsGarbled].
 package commitlog

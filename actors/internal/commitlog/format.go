@@ -47,7 +47,11 @@ type File struct {
 	Base
 	Records []Record
 	Bytes   []byte // of the header and the records, without a torn end
-	next    uint64 // base of the next file, if the owner has noted one
+	// IsGarbled says that the torn end is not merely the beginning of a record. A power cut can leave that, and so can
+	// damage to a last record that the header does not note.
+	IsGarbled bool
+
+	next uint64 // base of the next file, if the owner has noted one
 }
 
 // Last returns the ID of the last record, or the checkpoint if there is none.
@@ -97,6 +101,13 @@ func (r Record) encode(checkpoint uint64, offset int64) []byte {
 	return append(le.AppendUint32(b, headChecksum(b, checkpoint, offset)), r.Data...)
 }
 
+// isCutShort reports whether the bytes end within the record at an offset, as when its writer has died.
+func isCutShort(b []byte, checkpoint uint64, offset int) bool {
+	b = b[offset:]
+	return len(b) < headBytes ||
+		int64(le.Uint32(b[8:])) > int64(len(b)-headBytes) && le.Uint32(b[16:]) == headChecksum(b, checkpoint, int64(offset))
+}
+
 // recordAt returns the record at an offset, and whether it is valid.
 func recordAt(b []byte, checkpoint uint64, offset int) (Record, bool) {
 	b = b[offset:]
@@ -132,7 +143,7 @@ func Parse(b []byte, checkpoint uint64) (*File, error) {
 	if end < len(b) {
 		tornPoint.Hit()
 	}
-	f.Bytes = b[:end]
+	f.Bytes, f.IsGarbled = b[:end], !isCutShort(b, checkpoint, end)
 	return f, nil
 }
 

@@ -62,6 +62,8 @@ func TestTornEnd(t *testing.T) {
 		for _, torn := range [][]byte{after[:at], flipped, slices.Concat(after[:at], make([]byte, 512))} {
 			if f, err := Parse(torn, 10); err != nil || f.Last() != 13 || !bytes.Equal(f.Bytes, before) {
 				t.Fatalf("torn at %d: got %+v, %v, want the records up to 13", at, f, err)
+			} else if f.IsGarbled == (len(torn) == at) {
+				t.Fatalf("torn at %d, with %d bytes: IsGarbled is %v", at, len(torn), f.IsGarbled)
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -32,6 +33,7 @@ type Recovery struct {
 	Base       *snapshot.Manifest
 	// Replicated has a host with a replica for each store that has segments of the base, and that no host owns.
 	Replicated map[string]string
+	Log        *slog.Logger
 
 	copies   []logCopy // at most one for each store
 	failures []string  // of the other copies
@@ -62,8 +64,12 @@ func (r *Recovery) Fold(ctx context.Context) (_ *snapshot.Manifest, err error) {
 		return nil, r.missing(r.Base.Log.Stores...)
 	}
 	upto, err := lastCommon(r.copies)
-	if err != nil || upto == r.Base.ID {
+	if err != nil {
 		return nil, err
+	}
+	r.warnOfDoubt(upto)
+	if upto == r.Base.ID {
+		return nil, nil
 	}
 
 	fold, err := r.foldCopies(ctx, upto)
@@ -187,6 +193,15 @@ func lastCommon(copies []logCopy) (uint64, error) {
 		}
 	}
 	return shortest.Last, nil
+}
+
+// warnOfDoubt warns if the record after the last common one may have been published. One copy that has never had that
+// record proves that it was not.
+func (r *Recovery) warnOfDoubt(upto uint64) {
+	shortest := slices.DeleteFunc(slices.Clone(r.copies), func(c logCopy) bool { return c.Last > upto })
+	if !slices.ContainsFunc(shortest, func(c logCopy) bool { return !c.IsGarbled }) {
+		snapshot.WarnOfGarbledEnd(r.Log, fmt.Sprintf("host %q", shortest[0].host), shortest[0].LogEnd)
+	}
 }
 
 // foldCopies lets the hosts fold their copies.
