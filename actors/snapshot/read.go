@@ -238,7 +238,8 @@ func (s *Store) markDamaged(k segmentKey, v *trackedVolume, cause error) {
 	x.Unlock()
 }
 
-// Verify reads all segments of a checkpoint that are in this store and returns the damage.
+// Verify reads all segments of a checkpoint that are in this store and returns the damage. That includes the damage of
+// the catalogue and the commit log, which names no checkpoint.
 func (s *Store) Verify(id uint64) (damage []Damage) {
 	if !s.isRetained(id) {
 		return []Damage{{Checkpoint: id, Path: s.cfg.Dir, Err: ErrNotFound}}
@@ -254,6 +255,27 @@ func (s *Store) Verify(id uint64) (damage []Damage) {
 		if d, damaged := errors.AsType[Damage](err); damaged {
 			d.Checkpoint = id
 			damage = append(damage, d)
+		}
+	}
+	return append(damage, sharedDamage(s)...)
+}
+
+// sharedDamage returns the damage that may have cost later checkpoints or commits than the store lists.
+func sharedDamage(s *Store) []Damage {
+	s.index.Lock()
+	damage := slices.Clone(s.index.catalogueDamage)
+	s.index.Unlock()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, base := range s.catalogue().logs {
+		files, err := s.readLog(base)
+		if d, ok := errors.AsType[Damage](err); ok {
+			damage = append(damage, d)
+		} else if err != nil {
+			damage = append(damage, Damage{Path: s.cfg.Dir, Err: err})
+		} else if end := endOf(base, files); end.IsGarbled {
+			WarnOfGarbledEnd(s.cfg.Logger, s.cfg.Dir, end)
 		}
 	}
 	return damage

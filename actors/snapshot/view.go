@@ -64,6 +64,9 @@ func Checkpoints(dir string, log *slog.Logger) (all []*Manifest, err error) {
 	}
 
 	damage := []error{v.LogDamage()}
+	for _, d := range v.index.catalogueDamage {
+		damage = append(damage, d)
+	}
 	for _, e := range v.List() {
 		m, err := v.LoadOwn(e.ID)
 		if err != nil {

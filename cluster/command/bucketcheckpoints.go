@@ -58,21 +58,6 @@ func (a *app) bucketCheckpoints(ctx context.Context) ([]*snapshot.Manifest, erro
 	return b.Manifests(ctx, s)
 }
 
-func (a *app) verifyInBucket(ctx context.Context, id uint64) error {
-	b, s, err := a.survey(ctx)
-	if err != nil {
-		return err
-	}
-	read := &counter{}
-	done := a.showProgress("reading the checkpoint", read)
-	err = b.Verify(ctx, s, id, func(n int) { read.bytes.Add(int64(n)) })
-	done()
-	if err != nil {
-		return fmt.Errorf("verify checkpoint %d: %w", id, err)
-	}
-	return a.printOutcome(id, "is intact")
-}
-
 func (a *app) deleteInBucket(ctx context.Context, id uint64) error {
 	b, s, err := a.survey(ctx)
 	if err != nil {

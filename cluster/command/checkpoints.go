@@ -14,6 +14,7 @@ import (
 
 	"github.com/urfave/cli/v3"
 
+	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
 )
@@ -112,27 +113,10 @@ func (a *app) keepCheckpoint(_ context.Context, id uint64, label string) error {
 	}
 
 	return a.useCheckpoint(snapshot.Open, id, func(s *snapshot.Store) (string, error) {
+		if _, err := s.Load(id); err != nil {
+			return "", err
+		}
 		return fmt.Sprintf("is kept as %q", label), s.MakeSavepoint(id, label)
-	})
-}
-
-func (a *app) verifyCheckpoint(ctx context.Context, id uint64, _ string) error {
-	if a.inBucket() {
-		return a.verifyInBucket(ctx, id)
-	}
-	return a.useCheckpoint(snapshot.View, id, func(s *snapshot.Store) (string, error) {
-		defer a.showProgress("reading the checkpoint", nil)()
-		var damages []error
-		for _, d := range s.Verify(id) {
-			damages = append(damages, d)
-		}
-		if len(damages) > 0 {
-			return "", fmt.Errorf("verify checkpoint %d:\n%w", id, errors.Join(damages...))
-		}
-		if s.LogDamage() != nil {
-			return "is intact, but the commit log is damaged", nil
-		}
-		return "is intact", nil
 	})
 }
 
@@ -168,7 +152,19 @@ func (a *app) exportCheckpoint(ctx context.Context, id uint64, path string) erro
 
 // writeArchive writes a checkpoint to a new file or, for "-", to standard output. It removes an incomplete file.
 func (a *app) writeArchive(ctx context.Context, s *snapshot.Store, id uint64, path string) (done string, err error) {
-	return a.saveArchive(id, path, func(to io.Writer) error { return s.Export(ctx, id, to) })
+	done, err = a.saveArchive(id, path, func(to io.Writer) error { return s.Export(ctx, id, to) })
+	if err != nil {
+		return "", err
+	}
+	if damage := s.LogDamage(); damage != nil && isNewest(s, id) {
+		a.warn(fmt.Sprintf("the latest commits are lost; this is the state before them: %v", damage))
+	}
+	m, err := s.Load(id)
+	if err == nil && (actors.Unsent{}).Verify(ctx, m, true) != nil {
+		a.warn("the archive lacks output that a sink has not sent yet, so no flow can resume from it; export a " +
+			"savepoint, which has that output")
+	}
+	return done, err
 }
 
 // saveArchive is writeArchive for an archive that export writes.

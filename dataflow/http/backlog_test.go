@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/snapshot/remote"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow"
@@ -535,6 +536,32 @@ func TestReplacedProcessStopsSending(t *testing.T) {
 		r.want(t, 0)
 		if err := old.stop(); !errors.Is(err, remote.ErrFenced) {
 			t.Errorf("the old process has ended with %v", err)
+		}
+	})
+}
+
+// TestUnsentOutputIsVerified damages and removes a segment of the backlog that a stop has left.
+func TestUnsentOutputIsVerified(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		cfg := single(t)
+		must(t, runFor(t, 8*time.Second, cfg, small.to(awayReceiver())))
+		owner, all, err := snapshot.ReadManifests(cfg.Dir)
+		must(t, err)
+		m, unsent := all[len(all)-1], actors.Unsent{Dir: cfg.Dir, State: owner.ID}
+		must(t, unsent.Verify(t.Context(), m, true))
+		if (actors.Unsent{}).Verify(t.Context(), m, true) == nil {
+			t.Error("an archive passes without the segments")
+		}
+
+		segment := spilled(t, cfg)[0]
+		must(t, os.WriteFile(segment, []byte("damaged"), 0o600))
+		if err := unsent.Verify(t.Context(), m, false); !strings.Contains(fmt.Sprint(err), "checksum is wrong") {
+			t.Errorf("with a damaged segment: got %v", err)
+		}
+		must(t, os.Remove(segment))
+		must(t, unsent.Verify(t.Context(), m, false)) // a later checkpoint may have deleted it
+		if err := unsent.Verify(t.Context(), m, true); !errors.Is(err, os.ErrNotExist) {
+			t.Errorf("without a segment: got %v", err)
 		}
 	})
 }

@@ -29,6 +29,8 @@ type Store interface {
 	Delete(ctx context.Context, from, to string) error
 }
 
+var errChecksum = errors.New("its checksum is wrong")
+
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func appendChecksum(data []byte) []byte {
@@ -60,7 +62,7 @@ func loadSpilled(ctx context.Context, store Store, id string) ([]byte, error) {
 	case ok:
 		return data, nil
 	default:
-		err = errors.New("its checksum is wrong")
+		err = errChecksum
 	}
 	return nil, operator.Permanent(fmt.Errorf("%w; its records are lost; start from an earlier checkpoint with "+
 		"-from, or go on without them: "+remedy.Say("give the step another name")+
