@@ -41,7 +41,7 @@ type freshLedger struct {
 }
 
 func newFreshLedger() freshLedger {
-	return freshLedger{ledger: newLedger[operator.Entry[int, int64]](), cost: operator.Cheap, recovery: new(operator.Recovery)}
+	return freshLedger{newLedger[operator.Entry[int, int64]](), operator.Cheap, new(operator.Recovery), false}
 }
 
 func (l freshLedger) CommitCost() operator.CommitCost { return l.cost }

@@ -30,8 +30,9 @@ func (p *prospect) checkLostCommits(g *plan.Graph) error {
 		_, claims := operator.As[operator.Claimer](s.Sink)
 		_, checks := operator.As[operator.Checker](s.Sink)
 		if s.Sink != nil && s.Sink.Delivery() == operator.Transactional && !claims && !checks {
+			remedy := operator.Consent{Repeats: true}.Remedy(p.manifest.ID)
 			return operator.Permanent(fmt.Errorf("the commit log is damaged, so sink %q would repeat its output: %w; "+
-				"to accept that, %s", s.Name, p.store.LogDamage(), operator.Consent{Repeats: true}.Remedy(p.manifest.ID)))
+				"to accept that, %s", s.Name, p.store.LogDamage(), remedy))
 		}
 	}
 	return nil

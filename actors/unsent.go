@@ -12,8 +12,8 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 )
 
-// Unsent is the place of the output that sinks keep beside their checkpoints until it is sent. At most one of Dir and
-// Bucket is set. With neither it is an archive, which has no such output.
+// Unsent locates the unsent output that sinks store outside their checkpoints. At most one of Dir and Bucket is set.
+// The zero value stands for an archive, which has no such output.
 type Unsent struct {
 	Dir    string // a state directory
 	State  string // its identity

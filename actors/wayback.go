@@ -64,7 +64,8 @@ func (v *verdict) addWayBack(ctx context.Context, p *prospect, l *layout, cfg Co
 			w := wayBack{p.reader(cfg), l, cfg, t, lossesIn(v.refusals)}
 			remedies := w.remedies(ctx)
 			if *w.failed != nil { // they might give up output that can be written again
-				remedies = fmt.Sprintf("the search for a way back has failed: %v; start again to get the remedies", *w.failed)
+				remedies = fmt.Sprintf("the search for a way back has failed: %v; start again to get the remedies",
+					*w.failed)
 			}
 			task.Err = fmt.Errorf("%w; %s", task.Err, remedies)
 			return

@@ -83,28 +83,36 @@ func TestPlanShowsCommits(t *testing.T) {
 	}
 }
 
-// TestStartNamesFlagsAgainstCommits also follows each remedy.
+// TestStartNamesFlagsAgainstCommits also has the flags to which the remedies lead.
 func TestStartNamesFlagsAgainstCommits(t *testing.T) {
-	o := Options{Flows: []*dataflow.Flow{dataflow.Define("short", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
+	flow := dataflow.Define("short", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
 		byNumber := dataflow.KeyBy(gen.Sequence(g, "numbers", 3), "by-number", func(n int64) int64 { return n })
 		dataflow.Serve(dataflow.Fold(byNumber, "count", agg.Count[int64]()), "counts")
-	})}}
-	for flags, want := range map[string]string{
-		"":                          "",
-		"-interval 10s -latency 1s": "",
-		"-interval 10s": ", every 10s, because -interval is set, and -latency is not; for fresher output, remove " +
-			"-interval or add -latency",
-		"-interval -1s -latency 1s": ", because -interval turns the periodic ones off; for fresher output, remove -interval",
-		"-batch 10ms":               ", because it works in micro-batches (-batch); for fresher output, remove -batch",
-		"-batch 10ms -interval 1s": ", because it works in micro-batches (-batch), and because -interval is set, and " +
-			"-latency is not; for fresher output, remove -batch, and remove -interval or add -latency",
-		"-copies-url file://" + filepath.ToSlash(t.TempDir()): ", every 10s, because its checkpoints go to a bucket (-copies-url); for fresher " +
-			"output, take checkpoints more often (-interval)",
+	})
+	const interval = "because -interval is set, and -latency is not"
+	const batch = "because it works in micro-batches (-batch)"
+	bucket := "-copies-url file://" + filepath.ToSlash(t.TempDir())
+	for _, c := range []struct{ flags, cause, remedy string }{
+		{"", "", ""},
+		{"-interval 10s -latency 1s", "", ""},
+		{"-interval 10s", ", every 10s, " + interval, "remove -interval or add -latency"},
+		{"-interval -1s -latency 1s", ", because -interval turns the periodic ones off", "remove -interval"},
+		{"-batch 10ms", ", " + batch, "remove -batch"},
+		{
+			"-batch 10ms -interval 1s", ", " + batch + ", and " + interval,
+			"remove -batch, and remove -interval or add -latency",
+		},
+		{
+			bucket, ", every 10s, because its checkpoints go to a bucket (-copies-url)",
+			"take checkpoints more often (-interval)",
+		},
 	} {
-		got := try(t, nil, o, "run "+flags)
+		got := try(t, nil, Options{Flows: []*dataflow.Flow{flow}}, "run "+c.flags)
 		_, notice, _ := strings.Cut(got.stderr, "output is committed only at checkpoints")
-		if notice, _, _ = strings.Cut(notice, "\n"); got.code != ExitOK || notice != want {
-			t.Errorf("%q: exit code %d, stderr %q; want %q", flags, got.code, got.stderr, want)
+		notice, _, _ = strings.Cut(notice, "\n")
+		cause, remedy, _ := strings.Cut(notice, "; for fresher output, ")
+		if got.code != ExitOK || cause != c.cause || remedy != c.remedy {
+			t.Errorf("%+v: exit code %d, stderr %q", c, got.code, got.stderr)
 		}
 	}
 }

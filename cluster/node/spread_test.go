@@ -10,7 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
-// pinned configures a node whose jobs stay on the nodes that they have chosen, so that no later move hides a bad choice.
+// pinned configures a node whose jobs do not move for an even layout, which would hide a bad choice.
 func pinned(c *Config) {
 	oneServer(c)
 	c.Cluster.Copies, c.Cluster.PinJobs = 1, true

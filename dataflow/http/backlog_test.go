@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"log/slog"
 	"math/rand/v2"
 	nethttp "net/http"
 	"net/url"
@@ -561,6 +562,26 @@ func TestUnsentOutputIsVerified(t *testing.T) {
 		must(t, os.Remove(segment))
 		must(t, unsent.Verify(t.Context(), m, false)) // a later checkpoint may have deleted it
 		if err := unsent.Verify(t.Context(), m, true); !errors.Is(err, os.ErrNotExist) {
+			t.Errorf("without a segment: got %v", err)
+		}
+	})
+}
+
+func TestUnsentOutputIsVerifiedInBucket(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		cfg := single(t)
+		cfg.Bucket = dirBucket(t)
+		must(t, runFor(t, 8*time.Second, cfg, small.to(awayReceiver())))
+		b := remote.New(cfg.Bucket.Store, cfg.Bucket.URL, slog.New(slog.DiscardHandler))
+		survey, err := b.Survey(t.Context())
+		must(t, err)
+		m, err := b.LastCommit(t.Context(), survey)
+		must(t, err)
+		must(t, actors.Unsent{Bucket: b}.Verify(t.Context(), m, true))
+		must(t, actors.Unsent{Dir: cfg.Dir}.Verify(t.Context(), m, true)) // the directory need not have the segments
+
+		must(t, cfg.Bucket.Store.Delete(t.Context(), spilled(t, cfg)[:1]))
+		if err := (actors.Unsent{Bucket: b}).Verify(t.Context(), m, true); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("without a segment: got %v", err)
 		}
 	})

@@ -16,7 +16,7 @@ type Stored struct {
 	// Get reads an object of the engine's spill. Its error wraps [fs.ErrNotExist] if there is none.
 	Get func(ctx context.Context, name string) ([]byte, error)
 	// Resumes is the number of the checkpoint if a start resumes from it. Otherwise it is 0, because later checkpoints
-	// delete what has been sent.
+	// delete the output that has been sent.
 	Resumes uint64
 }
 

@@ -104,8 +104,11 @@ func (r Record) encode(checkpoint uint64, offset int64) []byte {
 // isCutShort reports whether the bytes end within the record at an offset, as when its writer has died.
 func isCutShort(b []byte, checkpoint uint64, offset int) bool {
 	b = b[offset:]
-	return len(b) < headBytes ||
-		int64(le.Uint32(b[8:])) > int64(len(b)-headBytes) && le.Uint32(b[16:]) == headChecksum(b, checkpoint, int64(offset))
+	if len(b) < headBytes {
+		return true
+	}
+	hasHead := le.Uint32(b[16:]) == headChecksum(b, checkpoint, int64(offset))
+	return hasHead && int64(le.Uint32(b[8:])) > int64(len(b)-headBytes)
 }
 
 // recordAt returns the record at an offset, and whether it is valid.

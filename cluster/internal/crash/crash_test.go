@@ -192,7 +192,7 @@ func TestOOMKills(t *testing.T) {
 	}
 }
 
-// TestWordsOfJobAreNoLackOfMemory has last words that begin like those of the runtime.
+// TestWordsOfJobAreNoLackOfMemory has a message that only looks like the runtime's.
 func TestWordsOfJobAreNoLackOfMemory(t *testing.T) {
 	r := parse("out of memory cards\n\ngoroutine 7 [running] {job: cards}:\nmain.deal()\n\t/src/deal.go:3 +0x1\n")
 	if r.isOutOfMemory || r.job != "cards" {

@@ -142,7 +142,7 @@ func jobOf(labels string) string {
 
 func hasFrame(stacks, function string) bool { return strings.Contains(stacks, "\n"+function+"(") }
 
-// lacksMemory reports whether the stacks of a fatal error are those of a failed allocation.
+// lacksMemory reports whether the stacks of a fatal error show a failed allocation.
 func lacksMemory(stacks string) bool {
 	return hasFrame(stacks, "runtime.sysMapOS") || hasFrame(stacks, "runtime.(*mcache).allocLarge") ||
 		hasFrame(stacks, "runtime.(*mcache).refill")

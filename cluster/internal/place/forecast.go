@@ -12,7 +12,7 @@ import (
 //
 // When a node is lost or drains, all its jobs look for a replacement before the cluster has recorded any choice. So
 // each job sees the nodes as they will be when the jobs before it, in the order of their names, have chosen. Each node
-// computes about the same forecast, so the leaders of jobs need not tell each other what they choose.
+// computes about the same forecast, so the leaders of jobs need not exchange their choices.
 type Forecast struct {
 	// Nodes has the nodes as they are now.
 	Nodes []Node
@@ -52,8 +52,9 @@ func (f Forecast) For(job string) []Node {
 func mayNeedNode(j *controlv1.Job, available map[string]bool) bool {
 	r := j.Job
 	isLeaving := func(name string) bool { return !available[name] }
+	isNarrow := len(r.Nodes) < min(int(r.Width), len(available))
 	return r.State == nodev1.Job_STATE_RUNNING &&
-		(len(r.Nodes) < min(int(r.Width), len(available)) || len(j.Refusals) > 0 || slices.ContainsFunc(r.Nodes, isLeaving))
+		(isNarrow || len(j.Refusals) > 0 || slices.ContainsFunc(r.Nodes, isLeaving))
 }
 
 // predictChoice returns the nodes that join a job next, and its next leader, or "" if that stays.

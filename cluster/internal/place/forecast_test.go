@@ -36,7 +36,9 @@ func TestForecast(t *testing.T) {
 		"one drains": {
 			func(all []Node) []Node { all[0].Draining = true; return all }, replaceDraining, "map[w:3 x:3 y:3 z:3]",
 		},
-		"one is full": {func(all []Node) []Node { all[2].Full = true; return all }, replaceLost, "map[w:3 x:3 y:3 z:3]"},
+		"one is full": {
+			func(all []Node) []Node { all[2].Full = true; return all }, replaceLost, "map[w:3 x:3 y:3 z:3]",
+		},
 		"one is new": {
 			func(all []Node) []Node { all[3].Stable = false; return all[1:] }, replaceLost, "map[x:4 y:4 z:4]",
 		},

@@ -164,7 +164,7 @@ func (t Targets) Wanted() (names []string) {
 	return names
 }
 
-// order returns the order of some candidates. If the job has no use for all of them, each job has an order of its own.
+// order returns the order of some candidates. If the job needs only some of them, the order depends on its name.
 // Otherwise all jobs would send their replicas to the same nodes, and would follow them there in an update.
 func (t Targets) order(candidates []Node) keeperOrder {
 	if len(candidates) <= len(t.Parts) {
