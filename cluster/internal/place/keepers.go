@@ -164,10 +164,11 @@ func (t Targets) Wanted() (names []string) {
 	return names
 }
 
-// order returns the order of some candidates. If the job needs only some of them, the order depends on its name.
-// Otherwise all jobs would send their replicas to the same nodes, and would follow them there in an update.
+// order returns the order of some candidates. If they run another program and the job needs only some of them, it
+// depends on the job's name. Otherwise all jobs would send their replicas to the same new nodes, and follow them there.
 func (t Targets) order(candidates []Node) keeperOrder {
-	if len(candidates) <= len(t.Parts) {
+	hasSameBuild := func(n Node) bool { return n.Build == t.Owner.Build }
+	if len(candidates) <= len(t.Parts) || slices.ContainsFunc(candidates, hasSameBuild) {
 		return orderOf(candidates)
 	}
 	return func(_ Node, i int) int { return mix(hashOf(t.Job), hashOf(candidates[i].Name)) }
