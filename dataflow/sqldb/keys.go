@@ -13,14 +13,8 @@ import (
 	"unicode/utf8"
 )
 
-// mostKeys returns the limit for the keys in the condition of a statement. SQLite uses no index for an OR of terms with
-// COLLATE, and would read the whole table for each statement.
-func (d *dialect) mostKeys() int {
-	if d.isMySQL {
-		return 100
-	}
-	return 1
-}
+// mostKeys limits the keys in the condition of a statement.
+const mostKeys = 100
 
 // deletionOf returns a record that deletes an encoded key. It shares no memory with the key.
 func deletionOf(key []byte) record {

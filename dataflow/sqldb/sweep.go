@@ -57,7 +57,7 @@ func (w *writer) listRows(ctx context.Context, records []record) error {
 	if w.isMySQL {
 		verb = "INSERT IGNORE"
 	}
-	for some := range slices.Chunk(records, w.mostKeys()) {
+	for some := range slices.Chunk(records, mostKeys) {
 		err := findEach(some, func(some []record) error {
 			clauses, args := w.withKeys(some)
 			return w.exec(ctx, fmt.Sprintf("%s INTO %s (id, data) SELECT %s, ''%s", verb, spill, w.listedID(), clauses),
@@ -113,7 +113,7 @@ func (w *writer) sweep(ctx context.Context) error {
 		}
 		previous = others[0].key()
 		w.swept += int64(len(others))
-		if err := w.write(ctx, others, w.mostKeys()); err != nil {
+		if err := w.write(ctx, others, mostKeys); err != nil {
 			return err
 		}
 		if err := w.listRows(ctx, others); err != nil {

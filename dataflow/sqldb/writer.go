@@ -110,7 +110,7 @@ func (w *writer) makeRoom(ctx context.Context) (err error) {
 func (w *writer) writeDeletions(ctx context.Context) error {
 	return w.eachChange(ctx, true, func(deletions []record) error {
 		w.sampler.note(deletions)
-		return w.write(ctx, deletions, w.mostKeys())
+		return w.write(ctx, deletions, mostKeys)
 	})
 }
 

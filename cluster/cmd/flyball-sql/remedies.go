@@ -122,7 +122,6 @@ var phrases = []struct{ inGo, inSQL string }{
 
 	// MySQL and SQLite.
 	{"Target.Create", "create = 'table'"},
-	{"sqldb.KeepOthers", "others = 'keep'"},
 	{"the field Others of the target to sqldb.DeleteOthers if only this sink writes to it, or to sqldb.KeepOthers",
 		"others = 'delete' if only this sink writes to it, or others = 'keep'"},
 	{"name this job with -job or Config.Name", "name this job with -job"},
