@@ -99,6 +99,7 @@ var _ interface {
 func newLookupClient(g *dataflow.Graph, name string, in Index, key, row reflect.Type) *lookupClient {
 	k, keyErr := keyOf(key, in.Key)
 	_, rowErr := schema.Fields(row)
+	warnOfOmitted(g, name, key, row)
 	err := errors.Join(checkTableName(in.Database, in.Table), keyErr, rowErr)
 	if in.CacheFor < 0 || in.CacheBytes < 0 || in.CacheBytes > 0 && in.CacheFor == 0 {
 		err = errors.Join(err, errors.New("a cache needs a CacheFor above 0, and CacheBytes may not be negative"))

@@ -162,6 +162,7 @@ func (f *Feed) add(t *followed, change reflect.Type, opts []TableOption) int {
 	if err := errors.Join(t.setType(change), checkTableName(f.source.db, t.name)); err != nil {
 		g.Fail(t.step, err)
 	}
+	warnOfOmitted(g, t.step, nil, t.row)
 	f.source.tables = append(f.source.tables, t)
 	return len(f.source.tables) - 1
 }

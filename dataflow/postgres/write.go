@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/internal/fields"
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -101,7 +102,15 @@ func newSink(g *dataflow.Graph, name string, to Target, key, row reflect.Type) *
 	if err != nil {
 		g.Fail(name, err)
 	}
+	warnOfOmitted(g, name, key, row)
 	return s
+}
+
+// warnOfOmitted warns of embedded values in a key or a row that have no column.
+func warnOfOmitted(g *dataflow.Graph, name string, key, row reflect.Type) {
+	for _, text := range fields.OmittedFromRow(key, row) {
+		g.Warn(name, text)
+	}
 }
 
 func checkTableName(db Database, table string) error {

@@ -47,7 +47,7 @@ func fieldsOf(t reflect.Type) (all []field, _ error) {
 	if isValue(t) {
 		return []field{fieldAt(t, 0, "the value of type "+t.String())}, nil
 	}
-	for _, f := range fields.Of(t, "db", func(f reflect.StructField) bool { return f.Type == timeType }) {
+	for _, f := range fields.OfRow(t) {
 		switch path := "field " + strings.TrimPrefix(t.Name()+"."+f.Path, "."); {
 		case f.Err != nil:
 			return nil, fmt.Errorf("%s: %w", path, f.Err)

@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/internal/fields"
 	"github.com/flyball-stream/flyball/dataflow/internal/process"
 	"github.com/flyball-stream/flyball/dataflow/outbox"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -66,6 +67,9 @@ func newTypedSink(g *dataflow.Graph, name string, to Target, key, row reflect.Ty
 	}
 	if err := errors.Join(keyErr, err); err != nil {
 		g.Fail(name, err)
+	}
+	for _, text := range fields.OmittedFromRow(key, row) {
+		g.Warn(name, text)
 	}
 	return newSink(g, name, to, keyFields, rowFields)
 }

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Omitted returns a warning for each embedded field of a struct type that is a single value, such as a time or an
@@ -47,4 +48,19 @@ func isValue(t reflect.Type) bool {
 	p := reflect.PointerTo(t)
 	return IsNull(t) || p.Implements(reflect.TypeFor[encoding.TextMarshaler]()) ||
 		p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+}
+
+// OfRow is [Of] for a row of a database.
+func OfRow(t reflect.Type) []Field {
+	return Of(t, "db", func(f reflect.StructField) bool { return f.Type == reflect.TypeFor[time.Time]() })
+}
+
+// OmittedFromRow is [Omitted] for the key and the row of a database. A key may be nil, and each may be a single value.
+func OmittedFromRow(key, row reflect.Type) (warnings []string) {
+	for _, t := range []reflect.Type{key, row} {
+		if t != nil && t.Kind() == reflect.Struct && !isValue(t) {
+			warnings = append(warnings, Omitted(t, "db", OfRow(t))...)
+		}
+	}
+	return warnings
 }

@@ -31,7 +31,7 @@ func Fields(t reflect.Type) ([]Field, error) {
 		return nil, fmt.Errorf("a row must be a struct with a field for each column, not %v", t)
 	}
 	var all []Field
-	for _, f := range fields.Of(t, "db", func(f reflect.StructField) bool { return f.Type == timeType }) {
+	for _, f := range fields.OfRow(t) {
 		switch path := strings.TrimPrefix(t.Name()+"."+f.Path, "."); {
 		case f.Err != nil:
 			return nil, fmt.Errorf("field %s: %w", path, f.Err)
