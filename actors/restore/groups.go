@@ -59,6 +59,13 @@ func (c CommitGroup) HasWork() bool {
 	return slices.ContainsFunc(c, func(o operator.Output) bool { return len(o.Tokens) > 0 || o.Fill.ID != 0 })
 }
 
+// HasEmptyTable reports whether the sink of a table has a complete result, but has never had a row. It has had no call
+// then, and its target may still have rows from before the flow.
+func (c CommitGroup) HasEmptyTable(g *plan.Graph) bool {
+	isEmpty := func(o operator.Output) bool { return g.Step(o.Step).NeedsRows && o.Previous == 0 && !o.IsHeld }
+	return slices.ContainsFunc(c, isEmpty)
+}
+
 // Commit commits the outputs of a checkpoint.
 func (c CommitGroup) Commit(ctx context.Context, g *plan.Graph, checkpoint uint64) *message.TaskError {
 	err := operator.Call(func() error { return c[0].Sink.CommitAll(ctx, checkpoint, c) })

@@ -211,7 +211,8 @@ type Remainder interface {
 type GroupCommitter interface {
 	// CommitAll makes the output of a durable checkpoint visible. Outputs has one element,
 	// unless the sink is a [GroupMember]. Calls do not overlap, and there is none if no
-	// writer has prepared a transaction.
+	// writer has prepared a transaction, except at the final checkpoint for the sink of a
+	// table that has never had a row.
 	//
 	// An attempt repeats the call for the checkpoint that it resumes from, between Claim
 	// and Recover, even if that has no tokens. A repeated call must have no effect.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/agg"
 	"github.com/flyball-stream/flyball/dataflow/dataflowtest"
 	"github.com/flyball-stream/flyball/dataflow/file"
 	"github.com/flyball-stream/flyball/dataflow/gen"
@@ -142,6 +143,17 @@ func testEmptyResult(w *world) {
 	})
 	must(w.t, err)
 	w.want("SELECT count(*) FROM t", "0")
+
+	w.t.Log("a stream has no load that would end")
+	w.addOthers("u", 99)
+	_, err = run(w.t, func(g *dataflow.Graph) {
+		keyed := dataflow.KeyBy(file.ReadCSV[item](g, "in", path), "by-id", func(i item) int64 { return i.ID })
+		counts := dataflow.Fold(keyed, "counts", agg.Count[item]())
+		w.named(dataflow.MapRows(counts, "names", func(_, _ int64) (named, bool) { return named{}, true }),
+			"out", "u", deleteOthers)
+	})
+	must(w.t, err)
+	w.want("SELECT count(*) FROM u", "0")
 }
 
 // addRows gives the empty table t the keys from 0 to a power of two, with memos.

@@ -9,6 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // groupCommits are the commits of sinks that are an [operator.GroupCommitter]. The Leader makes them, because it has
@@ -23,6 +24,14 @@ type groupCommits struct {
 	release  pendingRelease
 }
 
+// mayHaveEmptyTable reports whether the sink of a table has had no output so far. The final checkpoint commits such a
+// sink even without tokens; see [restore.CommitGroup.HasEmptyTable].
+func (c *groupCommits) mayHaveEmptyTable(g *plan.Graph) bool {
+	return slices.ContainsFunc(c.previous, func(o snapshot.PreviousOutput) bool {
+		return o.Checkpoint == 0 && g.Step(o.Step).NeedsRows
+	})
+}
+
 // groupCommitted says that a call of CommitAll has succeeded.
 type groupCommitted struct {
 	step string
@@ -35,7 +44,7 @@ func (l *Leader) commitGroups(m *snapshot.Manifest, uncopied uint64) {
 	l.groups.previous = restore.OutputsUpTo(g, m)
 	l.releaseSpilled()
 	for _, group := range restore.CommitGroups(g, m, l.cfg.CheckStore) {
-		if !group.HasWork() {
+		if !group.HasWork() && !(l.pending.isFinal() && group.HasEmptyTable(g)) {
 			continue
 		}
 		for i := range group {
