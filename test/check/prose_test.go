@@ -23,7 +23,6 @@ var proseReaders = map[string]string{
 	"cluster.Status":       "ends a sentence",
 	"command.statusOfCopy": "takes the first line",
 	"objects.errorIn":      "ends a sentence",
-	"place.Remedy":         "the reason is stored, and its writers begin it with the same constant",
 }
 
 // checkProse keeps the product from deciding by text that is meant for people. Steps have verbs and properties for

@@ -40,10 +40,11 @@ type flags struct {
 
 // runHelp describes the flags of run that [keeper.setFlags] treats differently, and hides those that it always sets.
 var runHelp = map[string]string{
-	"job":      "name of the job that keeps the views (default " + defaultJob + ")",
-	"state":    "directory for checkpoints, without standbys; by default they are in the database",
-	"interval": "time between checkpoints, and commits if set without -latency (default " + defaultInterval + ")",
-	"latency":  "goal: time from a write to its results; paces commits (default " + defaultLatency + " without -interval)",
+	"job":   "name of the job that keeps the views (default " + defaultJob + ")",
+	"state": "directory for checkpoints, without standbys; by default they are in the database",
+	"interval": "time between checkpoints; any value without -latency ends the commits in between (default " +
+		defaultInterval + ")",
+	"latency": "goal: time from a write to its results; paces commits (default " + defaultLatency + " without -interval)",
 
 	"copies-url": "-", "standby": "-", "drop-state": "-",
 	"copies-lag": "upload checkpoints to the database in the background, at most this late",
