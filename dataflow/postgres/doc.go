@@ -75,7 +75,10 @@
 // flyball_ledger has one row for each [Write] and two for each [WriteTable] of a state directory. They may be deleted
 // when that directory is gone. flyball_spill holds the records that exceed the outbox's memory, and the keys of a fill
 // with [DeleteOthers]. Such a fill deletes the other rows in its last transaction; the counter swept_rows counts them.
-// Fills resume after a crash. Records from before a fill that the table no longer takes do not stop the flow.
+// Fills resume after a crash. Records from before a fill that the table no longer takes do not stop the flow. If an old
+// row holds a unique value that a new row needs, the new one is refused: delete the old row by hand.
+//
+// A target that moves to another schema or database has no ledger, as after a restore. For Write, rename the step.
 //
 // If a run ends just before a fill's transaction, and the next one needs another fill, DeleteOthers first completes the
 // earlier one. It skips that fill if the table refuses a part of it, or is no longer the target. Records of other sinks
@@ -91,6 +94,9 @@
 // state runs, and looks for other states of the job every five seconds. It writes nothing. A state that has lost this
 // connection shows only by its slots until it has connected again. Behind a proxy, a flow that only writes renews
 // a row of the ledger instead.
+//
+// Unnamed runs with other parameters may share a table, with a warning, unless it has [DeleteOthers]. A job of another
+// name starts, but the table's other writers get a warning if it has DeleteOthers.
 //
 // # Keys that a column merges
 //

@@ -24,4 +24,9 @@
 // Valuer, the result of Value on its zero value selects the type. A type that is written as text and has a method
 // Float64, such as [math/big.Int] or [encoding/json.Number], is a decimal. In MySQL, the strings of a key share the
 // 3,072 bytes of its index.
+//
+// # Frozen processes
+//
+// If the flow's process freezes during a commit, MySQL ends its transaction after 30 seconds. SQLite stays locked until
+// the process goes on or ends.
 package sqldb
