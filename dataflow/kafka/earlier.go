@@ -9,8 +9,8 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
-// warnOfEarlierRecords warns if a new state begins to write exactly once to a topic that has records. A topic does not
-// say who has written them, so this is all that shows a job which has lost its state, or which runs twice.
+// warnOfEarlierRecords warns if a new state begins to write exactly once to a topic that has records. Records do not
+// name their producer, so nothing else shows that a job has lost its state or runs twice.
 func (w *writing) warnOfEarlierRecords(ctx context.Context, r operator.Recovery, at site) {
 	isFirstAttempt := r.Restored == 0 && (r.Generation == 1 || r.Generation == 1<<attemptBits+1)
 	if w.atLeastOnce || w.topic == "" || !isFirstAttempt {

@@ -117,7 +117,7 @@ func holds(s *plan.Step) bool {
 }
 
 // seesGap reports whether a holder can act on a Gap. Aggregates cannot. Functions are opaque, so for processors and
-// sinks it goes by the properties of the steps before them and by the type of their records.
+// sinks it uses the properties of the steps before them and the type of their records.
 func (t *followed) seesGap(s *plan.Step, way trail, record reflect.Type) bool {
 	isProcessor := s.Has(plan.RunsProcessor) && !s.IsInOrder // otherwise rows may overtake the Gap
 	isFlag := func(t reflect.Type) bool { return t.Kind() == reflect.Bool }

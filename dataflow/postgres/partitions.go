@@ -92,7 +92,7 @@ func (r *reader) checkOrigin(l *layout, kind byte, isFirst bool) error {
 	return err
 }
 
-// suspect has a table read again if the feed does that by itself, and otherwise reports that its rows may differ.
+// suspect rereads a table if the feed has AutoReread. Otherwise it reports that the rows may differ.
 func (r *reader) suspect(b *binding, why string) {
 	b.progress.IsSuspect = true
 	r.at.Changed()

@@ -186,8 +186,8 @@ func (s *sink) adopt(ctx context.Context, w *writer) (*writer, error) {
 	return w, w.sampler.compare(ctx, *e)
 }
 
-// writeAll writes the records of a commit. Deletions come first, because they free keys that the database takes for
-// those of new rows. They go from the last sink to the first, and rows the other way, as foreign keys need it.
+// writeAll writes the records of a commit. Deletions come first, because the database may take a deleted key for
+// a new one. They go from the last sink to the first, and rows the other way, as foreign keys need it.
 func writeAll(ctx context.Context, writers []*writer) error {
 	for _, step := range []struct {
 		order iter.Seq2[int, *writer]

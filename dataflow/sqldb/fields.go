@@ -21,7 +21,7 @@ import (
 // A field is the part of a key or a row that stands for a column.
 type field struct {
 	name     string // empty for a whole value, whose column the table decides
-	isExact  bool   // name is that of the column
+	isExact  bool   // name is the column's own
 	path     string // for errors
 	dataType        // of a new column
 	isNull   bool   // it may be NULL

@@ -59,7 +59,7 @@ func TestKeep(t *testing.T) {
 	t.Parallel()
 	url := pgserver.Database(t)
 	pgserver.SQL(t, url, keptSchema)
-	for i, v := range []version{firstKeep, lastUnpaced, today, lastUnpaced, today} {
+	for i, v := range []version{firstKeep, lastUnpaced, today, lastUnpaced, firstNotes, today} {
 		pgserver.SQL(t, url, fmt.Sprintf(keptChanges, 2*i))
 		p := startKeep(t, v, url, "recent", "tiers", "first")
 		changeKept(t, url, 2*i+1)

@@ -64,7 +64,7 @@ type Detail struct {
 	IsText     bool              // its type is one of strings
 	Default    uint32            // OID of its default, or 0
 	Labels     map[uint32]string // by OID, if the type is an enum, or has one below its domains and arrays
-	Attributes string            // lists those of the composite types in it
+	Attributes string            // the attributes of the composite types in it
 }
 
 const describeProperties = `

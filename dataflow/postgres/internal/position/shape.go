@@ -48,7 +48,7 @@ type Column struct {
 	Stored  string `json:"stored,omitempty"`  // the name of its field in the flow's state
 	Form    uint32 `json:"form,omitempty"`    // see [FormOf]
 	Default uint32 `json:"default,omitempty"` // OID
-	// Attributes lists those of the composite types in the column. With others, each value has another text.
+	// Attributes describes the composite types in the column. If it changes, so does the text of each value.
 	Attributes string `json:"attributes,omitempty"`
 
 	// The stream may still describe the column as it was before a harmless change.
