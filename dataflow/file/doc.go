@@ -116,7 +116,8 @@
 //     between copying and emptying is lost for every reader.
 //   - If a file is removed, or a link now leads to another file, the source reads the old file to
 //     its end.
-//   - If a file is restored from a backup, with another inode, reading continues.
+//   - If a copy takes the place of a file, as from a backup, rsync or an editor, reading continues.
+//     A copy in which earlier lines differ is read from the start, with a warning.
 //   - If a file is written over in place, its new text is read from the start.
 //
 // If text is gone before it was read, and no copy appears within [Settle], the loss is handled by

@@ -1,6 +1,7 @@
 package file
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -58,4 +59,62 @@ func TestFollowFileThatComesBack(t *testing.T) {
 	appendTo(t, path, "c\n")
 	p.changeWhileDown(func() { appendTo(t, path, "d\n") })
 	wantLines(t, p.out, "a", "b", "c", "d")
+}
+
+// TestFollowReplacedByLongerCopy saves a file as rsync does. The listing may see the copy before or after the reader of
+// the old file has ended.
+func TestFollowReplacedByLongerCopy(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		for _, appends := range []bool{false, true} {
+			path := filepath.Join(t.TempDir(), "log")
+			p, _ := followingAt(t, path)
+			text := "a\nb\n"
+			put(t, path, text)
+			p.readAll()
+			for i := range 6 {
+				line := fmt.Sprintln(i)
+				text += line
+				if appends {
+					replace(t, path, strings.TrimSuffix(text, line))
+					p.readAll()
+					appendTo(t, path, line)
+				} else {
+					replace(t, path, text)
+				}
+				p.readAll()
+				p.checkpoint()
+				if restarts && i%2 == 0 {
+					p.changeWhileDown(func() {})
+				}
+				p.readAll()
+				if i%3 == 2 { // otherwise the next copy comes before the position is durable
+					p.checkpoint()
+					p.readAll()
+					p.checkpoint()
+					wantLines(t, p.out, strings.Fields(text)...)
+				}
+			}
+		}
+	}
+}
+
+func TestFollowReplacedByEditedCopy(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "log")
+	p, _ := followingAt(t, path)
+	put(t, path, "a\nb\nc\n")
+	p.readAll()
+	replace(t, path, "a\nb\nd\n")
+	p.readAll()
+	p.checkpoint()
+	wantLines(t, p.out, "a", "b", "c", "a", "b", "d")
+	if said := fmt.Sprint(p.notes); !strings.Contains(said, "lines may repeat") {
+		t.Errorf("the source has reported %s, want a warning of repeats", said)
+	}
+}
+
+func replace(t *testing.T, path, text string) {
+	t.Helper()
+	temporary := filepath.Join(filepath.Dir(path), ".next")
+	put(t, temporary, text)
+	move(t, temporary, path)
 }

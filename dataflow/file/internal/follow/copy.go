@@ -40,6 +40,7 @@ func (f *Files) classify(
 	file := &text.File{File: opened, Format: p.Format, Context: ctx}
 	defer file.Close()
 
+	isEdited := false
 	for _, e := range similar {
 		relation, size, err := f.compare(ctx, e, file, basePath)
 		if err != nil {
@@ -70,6 +71,10 @@ func (f *Files) classify(
 			p.CopyOf = e.id
 			return p, false, nil
 		}
+		isEdited = isEdited || relation == unclear && e.mayBeEditedTo(p, size)
+	}
+	if isEdited {
+		f.registry.report(replacedError(p.Path))
 	}
 	return p, false, nil
 }
@@ -135,6 +140,13 @@ func (f *Files) compare(ctx context.Context, e entry, file *text.File, basePath 
 		return isCopy, info.Size(), nil
 	}
 	return unclear, info.Size(), nil
+}
+
+// mayBeEditedTo reports whether another file at the path of the entry may be an edited copy of its file. The new file
+// after a rotation would be far shorter.
+func (e entry) mayBeEditedTo(p split.Piece, size int64) bool {
+	return slices.Contains(e.paths, p.Path) && p.Format == text.PlainFormat &&
+		2*size > max(e.text.Size, e.position.Pos) && (p.Inode != e.piece.Inode || p.Created != e.piece.Created)
 }
 
 // isRotatedTo reports whether rotation may have renamed the file of the entry to path, or both

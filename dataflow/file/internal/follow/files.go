@@ -194,7 +194,9 @@ func (f *Files) listFile(ctx context.Context, path string, info os.FileInfo, now
 		id = ""
 	}
 	var errs operator.Unlisted
-	if e := f.registry.entry(id); e.readToEnd && e.piece.CopyOf == "" {
+	if e := f.registry.entry(id); e.piece.CopyOf != "" {
+		id, errs = f.listGrownCopy(p, e)
+	} else if e.readToEnd {
 		id, errs = f.listSuccessor(p, e)
 	}
 	f.setBase(path, id, now)

@@ -324,7 +324,9 @@ func (r *registry) similarPieces(record uint64, prefixes prefixHashes, always st
 			all = append(all, *e)
 		}
 	}
-	slices.SortFunc(all, func(a, b entry) int { return cmp.Compare(b.piece.Created, a.piece.Created) })
+	slices.SortFunc(all, func(a, b entry) int { // the latest first
+		return cmp.Or(cmp.Compare(b.piece.Created, a.piece.Created), cmp.Compare(b.piece.From, a.piece.From))
+	})
 	return all
 }
 
