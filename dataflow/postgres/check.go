@@ -170,7 +170,7 @@ func (c *check) kept(ctx context.Context, conn *pgx.Conn) error {
 		return err
 	}
 	if c.status.Target.Table == c.plan.Table.OID {
-		if err := checkTarget(ctx, conn, c.status, c.plan.Table.SQL); err != nil {
+		if err := c.sink.checkTarget(ctx, conn, c.status, c.plan.Table.SQL); err != nil {
 			return err
 		}
 	}

@@ -99,7 +99,7 @@ func (s *sink) checkLedger(ctx context.Context, conn *pgx.Conn) error {
 	case status.Committed < committed:
 		err = ledger.Lacks(table, committed)
 	case watches:
-		err = checkTarget(ctx, conn, status, table)
+		err = s.checkTarget(ctx, conn, status, table)
 	}
 	if errors.As(err, new(operator.Differs)) {
 		s.site.Fail(operator.Unavailable(err))

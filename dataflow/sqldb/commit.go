@@ -74,7 +74,7 @@ func (s *sink) enter(ctx context.Context, c *conn, checkpoint uint64, b outbox.B
 		return nil, err
 	}
 	w := newWriter(c, s.site, t.layout, id)
-	w.entry, w.pieces, w.isParent = e, b.Pieces, s.isParent
+	w.entry, w.pieces, w.isParent, w.sampler.isSole = e, b.Pieces, s.isParent, s.replaces()
 	if id == entryID(s.site.State, s.site.Step) {
 		defer func() { s.entered = s.receiptOf(w, checkpoint, b.Fill) }()
 	}
@@ -128,7 +128,7 @@ func (s *sink) isUnswept() bool {
 func (s *sink) receiptOf(w *writer, checkpoint uint64, fill operator.Fill) *receipt {
 	r := &receipt{conn: w.conn, id: w.entry.id, checkpoint: min(w.entry.checkpoint, checkpoint)}
 	if s.key != nil && !fill.IsFirst {
-		r.watched, r.creates = &s.encoder.layout, s.target.Create
+		r.watched, r.creates, r.isSole = &s.encoder.layout, s.target.Create, s.replaces()
 	}
 	return r
 }

@@ -142,6 +142,7 @@ type receipt struct {
 	// watched is today's layout if the sink keeps a table, and no fill is due.
 	watched *layout
 	creates bool // the sink creates a missing table
+	isSole  bool // see [sampler]
 }
 
 // check returns an error if the ledger has gone back since, or the table has been replaced. An outage is left to the
@@ -167,7 +168,8 @@ func (r *receipt) check(ctx context.Context, table string) (loss error) {
 			loss = errors.New(lacks(table, r.checkpoint))
 		case r.watched != nil && e.hasRows():
 			// A migration may have dropped the table only for a moment.
-			if err = compareSample(ctx, c, e, *r.watched); differs(err) && (r.creates || !isMissing(table)) {
+			err = compareSample(ctx, c, e, *r.watched, r.isSole)
+			if differs(err) && (r.creates || !isMissing(table)) {
 				loss = err
 			}
 		}

@@ -17,7 +17,8 @@ import (
 //
 // The catalogs cannot tell that. They show no lasting ID of a table to a plain user, and their times and versions also
 // change with ALTER TABLE, OPTIMIZE and VACUUM. So the rows decide, and the stamp only says how many of them must
-// differ: a client may change a row of the table, but a migration that keeps the table changes none.
+// differ: a client may change a row of the table, but a migration that keeps the table changes none. With
+// DeleteOthers no client should, so other values in one row show that the table was loaded from an older copy.
 //
 // Invariant: a transaction compares the sample before it writes, and takes the next one afterwards. So the sink's own
 // rows cannot hide a loss, and a start that ends before its fill finds the same difference again.
@@ -46,7 +47,8 @@ const errDropped = operator.Differs("it was dropped")
 // A sampler compares the sample of a writer's table, and takes the next one.
 type sampler struct {
 	*writer
-	now sample // with the witnesses of the earlier one, until take is called
+	now    sample // with the witnesses of the earlier one, until take is called
+	isSole bool   // the sink has DeleteOthers
 
 	upserted [][]byte // the latest keys, with the latest one last
 	deleted  []byte
@@ -93,6 +95,9 @@ func (s *sampler) compare(ctx context.Context, e entry) error {
 		now := witnesses[i]
 		if isRedefined && (x.hasRow() != now.hasRow() || x.Sum != now.Sum && hasSameTypes) {
 			return operator.Differs(name + " was dropped and made again, or has lost what the sink has written")
+		}
+		if s.isSole && hasSameTypes && x.IsOwn && x.hasRow() && now.hasRow() && x.Sum != now.Sum {
+			return operator.Differs(name + " has other values than the sink has written")
 		}
 	}
 	if !slices.ContainsFunc(was.Witnesses, witness.hasRow) || slices.ContainsFunc(witnesses, witness.hasRow) {
@@ -210,8 +215,10 @@ func (c *conn) isEmpty(ctx context.Context, table string) (bool, error) {
 
 // compareSample is [sampler.compare] outside a transaction, for the columns of a layout. It finds no difference if a
 // commit has followed the entry.
-func compareSample(ctx context.Context, c *conn, e entry, l layout) error {
-	err := newWriter(c, operator.Site{}, l, e.id).sampler.compare(ctx, e)
+func compareSample(ctx context.Context, c *conn, e entry, l layout, isSole bool) error {
+	s := newWriter(c, operator.Site{}, l, e.id).sampler
+	s.isSole = isSole
+	err := s.compare(ctx, e)
 	if !differs(err) {
 		return err
 	}

@@ -179,7 +179,7 @@ func (s *sink) judgeTable(ctx context.Context, c *conn, t operator.Trial, e entr
 	if err := s.judge(t, e, today, hasNoOthers); err != nil || t.IsFilled || e.awaitsRows(turn{fill: t.Fill}) {
 		return err
 	}
-	return compareSample(ctx, c, e, today)
+	return compareSample(ctx, c, e, today, s.replaces())
 }
 
 // judge compares a checkpoint with the sink's entry. A table that has no other rows needs no choice for them.

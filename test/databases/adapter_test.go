@@ -130,6 +130,7 @@ func TestTableSinks(t *testing.T) {
 		"Backfills": testBackfills, "Unset": testUnset, "KilledBackfills": testKilledBackfills,
 		"EarlyResults": testEarlyResults, "Superseded": testSuperseded, "Replaced": testReplaced,
 		"ReplacedWhileIdle": testReplacedWhileIdle, "Maintenance": testMaintenance, "Restored": testRestored,
+		"Reloaded": testReloaded, "SoleMaintenance": testSoleMaintenance,
 		"GoingBack": testGoingBack, "EarlierLedger": testEarlierLedger, "StoppedState": testStoppedState,
 		"Children": testChildren, "TwoSinks": testTwoSinks, "UniqueValues": testUniqueValues,
 		"EmptyResult": testEmptyResult, "ManyDeletions": testManyDeletions,

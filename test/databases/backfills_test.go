@@ -213,6 +213,25 @@ func testReplacedWhileIdle(w *world) {
 	}
 }
 
+// testReloaded empties the table, and loads its rows from before the latest commit.
+func testReloaded(w *world) {
+	w.begin(12)
+	for _, isStopped := range []bool{false, true} {
+		earlier := w.tables.clone()
+		w.change()
+		if isStopped {
+			w.stop()
+		}
+		w.tamper(earlier, func() { w.transact(append([]string{w.truncate}, insert("t", earlier["t"])...)...) })
+		if isStopped {
+			w.backfill()
+		} else {
+			w.expect(w.filled())
+			w.await()
+		}
+	}
+}
+
 // testMaintenance rewrites a table and changes a row of it. A needless backfill would be refused.
 func testMaintenance(w *world) {
 	w.others = unset
@@ -222,6 +241,17 @@ func testMaintenance(w *world) {
 	c["t"][1] = row{name: "edited"}
 	w.tamper(c, func() { w.exec("UPDATE t SET name = 'edited' WHERE id = 1") })
 	w.change()
+	w.maintainAll()
+}
+
+// testSoleMaintenance is testMaintenance for a sink that would take a backfill.
+func testSoleMaintenance(w *world) {
+	w.begin(12)
+	w.change()
+	w.maintainAll()
+}
+
+func (w *world) maintainAll() {
 	for _, isStopped := range []bool{false, true} {
 		for _, statement := range w.maintain {
 			if w.settle != nil {
