@@ -58,7 +58,7 @@ func (db innoDB) fit(columns []draft, keys int) (warnings []string, _ error) {
 		switch was := declared[i]; {
 		case c.size < was.size:
 			warnings = append(warnings, fmt.Sprintf("column %s gets the length %d instead of %d, because a key has at "+
-				"most %d bytes; longer values are refused, so declare the lengths that the key needs",
+				"most %d bytes; longer values are refused; for other lengths, declare them and drop the new table",
 				c.name, c.size, was.size, db.mostKeyBytes()))
 		case c.kind == decimal && c.size > 0 && (scale < c.scale || precision-scale < c.size-c.scale):
 			warnings = append(warnings, fmt.Sprintf("column %s gets the type DECIMAL(%d,%d), because the server has "+

@@ -185,7 +185,10 @@ func (c *cell) convert(d *dialect, value any, isKey bool) (arg any, isExact bool
 	if isKey {
 		return arg, c.column.holds(value, arg), err
 	}
-	return arg, !d.isMySQL || !c.isRounded(value), err
+	if d.isMySQL {
+		return arg, !c.isRounded(value), err
+	}
+	return arg, !c.isRoundedInSQLite(value), err
 }
 
 // inexactKey returns the error for the argument of a key that its column would change.

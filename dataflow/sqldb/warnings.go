@@ -44,6 +44,20 @@ func (c *cell) isRounded(value any) bool {
 	return false
 }
 
+// isRoundedInSQLite reports whether a plain value is the text of a number, which the column's affinity rounds.
+func (c *cell) isRoundedInSQLite(value any) bool {
+	s, _ := value.(string)
+	if len(s) <= realDigits || !c.column.takesNumbers() {
+		return false
+	}
+	n, ok := parseNumeral(s)
+	if _, isInteger := n.asInteger(); !ok || isInteger && c.column.kind != float {
+		return false
+	}
+	_, isExact := n.nearestReal()
+	return !isExact
+}
+
 // warnOfRounding reports the first value of a field that its column rounds.
 func (e *encoder) warnOfRounding(c *cell) {
 	if c.field.hasRounded.Load() || c.field.hasRounded.Swap(true) {
@@ -87,7 +101,13 @@ func (e *encoder) textWarnings(t table) []string {
 	if e.server.isMySQL {
 		retype, kept = e.retypeInMySQL, fmt.Sprint("up to ", mostScale, " decimals")
 	}
+	if slices.ContainsFunc(e.key, func(c cell) bool { return c.storesAsText(e.server.dialect) }) {
+		kept += " (longer keys are refused, so leave those as text)"
+	}
 	remedy := "give these columns a numeric type"
+	if !e.server.isMySQL {
+		remedy += " by the steps in https://sqlite.org/lang_altertable.html#otheralter"
+	}
 	if statements := retype(t, cells); statements != "" {
 		remedy = "run: " + statements
 	}

@@ -199,6 +199,14 @@ func TestNumericsInSQLite(t *testing.T) {
 	d.want("SELECT fits FROM out ORDER BY fits", "-Inf; 0.1; 12.5; 9007199254740993; 1e+30")
 	d.want("SELECT long FROM out ORDER BY long", "0; 0.3333333333333333; 2; 1.2345678901234568e+29; +Inf")
 
+	// A text keeps its digits only in a column of that type.
+	const texts = " WITH ($TO) AS SELECT fits::text, long::text FROM t WHERE long < 1"
+	log = d.warnings(source + "CREATE TABLE out" + texts)
+	d.wantCount(log, "column long stores numbers that fit neither", 1)
+	d.wantCount(log, "column fits", 0)
+	d.wantCount(d.warnings(source+"CREATE TABLE digits"+texts), "column", 0)
+	d.want("SELECT max(long) FROM digits", "0.33333333333333333333")
+
 	keyed := func(table, key string) error {
 		return d.run(d.script(source + "CREATE TABLE " + table + " WITH ($TO) AS SELECT " + key +
 			" AS k, count(*) FROM t WHERE long < 1 GROUP BY 1"))
