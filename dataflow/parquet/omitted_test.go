@@ -49,6 +49,7 @@ func TestEmbeddedValueGetsWarning(t *testing.T) {
 		N int
 	}
 	type hidden struct{ n int }
+	_, _ = inner{stamp: stamp{}, level: 0}, hidden{n: 0} // otherwise only reflection uses the fields
 	wantOmitted[inner](t, "stamp", "level")
 	wantOmitted[struct{ inner }](t, "inner.stamp", "inner.level")
 	wantOmitted[struct{ A, B inner }](t, "stamp", "level")
