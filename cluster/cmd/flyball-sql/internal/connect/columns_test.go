@@ -107,7 +107,7 @@ func TestChangedColumnsAreReadAgain(t *testing.T) {
 				p.must(err)
 				p.job = job
 				t.Cleanup(func() { job.Wait() })
-				p.await(func() string { return psql("SELECT bool_and(total % 100 = 0) FROM totals") }, "t")
+				p.await(func() string { return psql("SELECT count(*) FROM totals WHERE total % 100 > 0") }, "0")
 			}
 		})
 	}
