@@ -111,6 +111,7 @@ configure_mysql() {
 		bind-address = 127.0.0.1
 		port = $1
 		datadir = $PWD/store
+		tmpdir = $PWD
 		socket = /tmp/flyball-mysql-$1.sock
 		pid-file = $PWD/mysql.pid
 	CONF
