@@ -1,7 +1,7 @@
 package plan
 
-// A Verb says what a step does. Checks decide by it and by its properties, and never by [Step.Kind], which is text for
-// people. Options do not change the verb of a step. Its numbers are not stored.
+// A Verb is the operation of a step. Checks use the verb and its properties, never [Step.Kind], which is text for
+// people. Options do not change the verb of a step. The numeric values of verbs are not stored.
 type Verb int
 
 // The verbs. Most are named after the function of package dataflow that adds them.

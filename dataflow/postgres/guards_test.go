@@ -40,7 +40,7 @@ const (
 	alwaysMixes    // no option keeps its times apart
 )
 
-// A guard builds a flow around a verb, and reports its verdict. An error is that of an option which the verb refuses.
+// A guard builds a flow around a verb, and reports its verdict. An error means that the verb refuses an option.
 type guard struct {
 	name    string
 	verdict verdicts
@@ -90,7 +90,7 @@ var guards = []guard{
 	}},
 }
 
-// A guardedOption says what the verdicts of a verb become with an option.
+// A guardedOption is an option and its effect on the verdicts of a verb.
 type guardedOption struct {
 	option dataflow.Option
 	change func(verdicts) verdicts // nil if they stay
