@@ -30,6 +30,9 @@ func (r *reader) followFirstRows(l *layout, kind byte, isFirst bool) (isTruncate
 		return false, nil
 	}
 
+	if err := r.awaitVisible(); err != nil {
+		return false, err
+	}
 	if isNew, err := catalog.IsCreatedSince(c.ctx, c.conn, s.described, s.xid); err != nil || !isNew {
 		return false, err
 	}

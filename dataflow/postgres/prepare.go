@@ -321,6 +321,9 @@ func (r *reader) reviewIfDue() error {
 
 // review compares all tables or some with the catalog, because the stream does not report all that happens to them.
 func (r *reader) review(only ...*binding) error {
+	if err := r.awaitVisible(); err != nil {
+		return err
+	}
 	all, p, err := r.describeTables(only...)
 	var verdicts []verdict
 	if err == nil {

@@ -187,8 +187,7 @@ func (s *sessions) askAbout(ctx context.Context, pid int32) (c remote.Cause, err
 		c.What = fmt.Sprintf("a lock of process %d in the database %s", *blocker, s.db.address())
 		c.Remedy = endRemedy(*blocker)
 	} else if awaitsStandby {
-		c.What = "a synchronous standby of the database " + s.db.address()
-		c.Remedy = fmt.Sprintf(standbyRemedy, "synchronous_standby_names")
+		c = awaitedStandby(s.db)
 	}
 	return c, err
 }

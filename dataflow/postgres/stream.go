@@ -19,11 +19,12 @@ type stream struct {
 	marks      markWatch
 
 	// The current transaction.
-	isOpen bool
-	commit position.LSN
-	xid    uint32
-	time   time.Time
-	steps  int64 // of the messages that have left the queue; see [position.Head]
+	isOpen    bool
+	isVisible bool // queries are known to see it
+	commit    position.LSN
+	xid       uint32
+	time      time.Time
+	steps     int64 // of the messages that have left the queue; see [position.Head]
 }
 
 func (r *reader) startStream() error {
@@ -138,6 +139,7 @@ func (r *reader) begin(message []byte) error {
 	s := r.stream
 	s.isOpen, s.commit, s.xid, s.time, s.steps = true, position.LSN(m.FinalLSN), m.Xid, m.CommitTime.UTC(), 0
 	s.described = 0 // resume skips changes
+	s.isVisible = false
 	if r.at.Open != 0 && r.at.Open != s.commit {
 		return futuref("the flow has a part of the transaction at %v, and the next one is at %v", r.at.Open, s.commit)
 	}

@@ -28,6 +28,14 @@ func endRemedy(pid int32) string {
 		"pg_terminate_backend(%d). The job then goes on by itself", pid)
 }
 
+// awaitedStandby returns the cause for a commit that no synchronous standby has confirmed.
+func awaitedStandby(db Database) remote.Cause {
+	return remote.Cause{
+		What:   "a synchronous standby of the database " + db.address(),
+		Remedy: fmt.Sprintf(standbyRemedy, "synchronous_standby_names"),
+	}
+}
+
 const (
 	lockRemedy    = "end the transaction that holds the lock, which pg_locks and pg_stat_activity show"
 	standbyRemedy = "start that standby, or remove it from %s and reload the server's configuration"
