@@ -38,20 +38,16 @@ func (r *reader) describe(message []byte) error {
 		return err
 	}
 	rel := &relation{name: m.Namespace + "." + m.RelationName, width: len(m.Columns)}
-	_, isKnown := r.stream.relations[m.RelationID]
 	r.stream.relations[m.RelationID] = rel
 	r.stream.described = m.RelationID
 	for _, b := range r.bindings {
 		if b.table.OID != m.RelationID {
 			continue
 		}
-		l := newLayout(b, &m)
-		if isKnown || !l.isAsBound(&m) { // it may have been altered
-			if err := r.review(b); err != nil {
-				return err
-			}
-			l = newLayout(b, &m)
+		if err := r.review(b); err != nil { // the description does not show a rewrite
+			return err
 		}
+		l := newLayout(b, &m)
 		l.findEnums()
 		rel.layouts = append(rel.layouts, l)
 	}
@@ -71,16 +67,6 @@ func newLayout(b *binding, m *pglogrepl.RelationMessage) *layout {
 		}
 	}
 	return l
-}
-
-// isAsBound reports whether a relation has the columns of the row with their present names and types.
-func (l *layout) isAsBound(m *pglogrepl.RelationMessage) bool {
-	for i, at := range l.rowAt {
-		if at < 0 || m.Columns[at].Name != l.row[i].Name || m.Columns[at].DataType != l.row[i].Type {
-			return false
-		}
-	}
-	return true
 }
 
 // locate returns the places of columns in the changes of a relation. Keys, and the rows of a table without a snapshot,

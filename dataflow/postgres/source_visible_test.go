@@ -57,6 +57,7 @@ func TestMigrationThatIsNotVisibleYet(t *testing.T) {
 		INSERT INTO items VALUES (1, 'a', 1);` + strings.ReplaceAll(feedParts, "items", "parts"))
 	feedTable[int, row](f, "items", postgres.FixedKeys())
 	feedTable[int, feedItem](f, "parts")
+	f.opts = append(f.opts, postgres.NoReviews())
 	f.startConsistent()
 
 	f.commitBehindStandby("ALTER TABLE items ALTER word TYPE citext; INSERT INTO items VALUES (2, 'b', 2)")
@@ -73,5 +74,29 @@ func TestMigrationThatIsNotVisibleYet(t *testing.T) {
 	f.awaitFailure("has been rewritten")
 	if lines := f.lines("items"); len(lines) != 2 {
 		t.Errorf("the flow has published %v", lines)
+	}
+}
+
+// The first description of a table in a session may follow a rewrite, too.
+func TestRewriteBeforeFirstChange(t *testing.T) {
+	t.Parallel()
+	f := newItemFlow(t, pgtest.New(t))
+	f.opts = append(f.opts, postgres.NoReviews())
+	f.startConsistent()
+	f.awaitRows("items", "TABLE items")
+	f.Exec("ALTER TABLE items ALTER n TYPE int USING n + 100; INSERT INTO items VALUES (3, 100)")
+	f.awaitThat("reaction", func() bool { return f.hasEnded() || len(f.lines("items")) > 2 })
+	if lines := f.lines("items"); len(lines) != 2 {
+		t.Fatalf("the flow has published %v", lines)
+	}
+	f.awaitFailure("has been rewritten")
+}
+
+func (f *feedFlow) hasEnded() bool {
+	select {
+	case <-f.done:
+		return true
+	default:
+		return false
 	}
 }
