@@ -56,6 +56,9 @@ func (l *tableLoader) loadSplit(src *source, split operator.Split) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
+	if r.CSV != nil {
+		r.CSV.SkipsEmptyRows = true // they have no key
+	}
 
 	for before := int64(0); ; before = r.Scanner.Pos {
 		fetch := l.begin()

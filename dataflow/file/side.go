@@ -15,8 +15,8 @@ import (
 // under the key that the function key returns. Paths, records and options are those of [ReadCSV],
 // except options about time, splits and growing files.
 //
-// A line that is not a record and a duplicate key are errors that name the line. [MaxTable] limits
-// the size of the table.
+// Rows of only separators are skipped. A line that is not a record and a duplicate key are errors
+// that name the line. [MaxTable] limits the size of the table.
 func SideCSV[K comparable, V any](
 	path string, key func(V) K, opts ...dataflow.ReadOption[V],
 ) dataflow.Side[K, V] {

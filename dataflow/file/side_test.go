@@ -28,6 +28,8 @@ func TestSide(t *testing.T) {
 	put(t, filepath.Join(dir, "c.jsonl"),
 		`{"Code":"LAS","Name":"Las Vegas"}`+"\n\n"+`{"Code":"ORD","Gates":191}`)
 	put(t, filepath.Join(dir, "empty.csv"), "")
+	put(t, filepath.Join(dir, "sheet.csv"), "Code;Name\r\n;\r\nLAS;Las Vegas\r\n\"\";\"\"\r\n;\r\n")
+	put(t, filepath.Join(dir, "keyless.csv"), "Code,Name\n,Nowhere\n,\n")
 	var many strings.Builder
 	wantMany := map[string]airport{}
 	for i := range 2000 {
@@ -49,9 +51,11 @@ func TestSide(t *testing.T) {
 			map[string]airport{"LAS": las, "ORD": {Code: "ORD", Gates: 191}}},
 		"position": {SideJSON(dir+"/c.jsonl", code, Position(func(a *airport, _ int, at int64) { a.Offset = at })),
 			map[string]airport{"LAS": las, "ORD": {Code: "ORD", Gates: 191, Offset: 35}}},
-		"empty":    {SideCSV(dir+"/empty.csv", code), map[string]airport{}},
-		"many":     {SideJSON(dir+"/many.jsonl", code), wantMany},
-		"no limit": {SideJSON(dir+"/many.jsonl", code, MaxTable[airport](int64(many.Len()))), wantMany},
+		"empty":      {SideCSV(dir+"/empty.csv", code), map[string]airport{}},
+		"empty rows": {SideCSV(dir+"/sheet.csv", code), map[string]airport{"LAS": las}},
+		"empty key":  {SideCSV(dir+"/keyless.csv", code), map[string]airport{"": {Name: "Nowhere"}}},
+		"many":       {SideJSON(dir+"/many.jsonl", code), wantMany},
+		"no limit":   {SideJSON(dir+"/many.jsonl", code, MaxTable[airport](int64(many.Len()))), wantMany},
 	} {
 		var loading sync.WaitGroup
 		for range 4 { // as many subtasks would
@@ -63,6 +67,16 @@ func TestSide(t *testing.T) {
 			})
 		}
 		loading.Wait()
+	}
+}
+
+// With one column, an empty row is the only way to write the empty key.
+func TestSideWithOneColumn(t *testing.T) {
+	type entry struct{ Code string }
+	path := put(t, filepath.Join(t.TempDir(), "codes.csv"), "Code\nLAS\n\"\"\n")
+	got, err := SideCSV(path, func(e entry) string { return e.Code }).Load()
+	if want := map[string]entry{"LAS": {"LAS"}, "": {}}; err != nil || !maps.Equal(got, want) {
+		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
 }
 

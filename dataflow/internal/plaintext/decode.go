@@ -30,6 +30,8 @@ type CSVDecoder struct {
 	// OnEmptyRow, if not nil, is called by Decode for a record whose line is an empty row; see [CSVDecoder.IsEmptyRow].
 	// DecodeBlock stops before such a line.
 	OnEmptyRow func()
+	// SkipsEmptyRows says that Decode skips the empty rows of a text with several columns, even if they fit the record.
+	SkipsEmptyRows bool
 	// IsLineByLine says that DecodeBlock takes no line, so the reader is at the line whose record is being assembled.
 	IsLineByLine bool
 
@@ -114,6 +116,9 @@ func (d *CSVDecoder) setColumns(line []byte, record unsafe.Pointer) (bool, error
 		if ok, err := d.screen(line); !ok {
 			return false, err
 		}
+	}
+	if d.SkipsEmptyRows && len(d.cells) > 1 && d.IsEmptyRow(line) {
+		return false, nil
 	}
 	if len(line) == 0 {
 		return d.decodeEmpty(record)
