@@ -36,6 +36,9 @@ func (s *Job) declared(k CounterKey) *LeftOut {
 // engine keeps the latest of these.
 var PolicyCounters = []string{"late", "dropped", "refused"}
 
+// Unlisted is the counter of a source's [operator.Unlisted] errors. Such input may be left out, or read twice.
+const Unlisted = "unlisted"
+
 // IsLeftOut reports whether a counter is one of input that contributes to no result.
 func (s *Job) IsLeftOut(k CounterKey) bool {
 	return slices.Contains(PolicyCounters, k.Name) || s.declared(k) != nil
@@ -102,8 +105,11 @@ func (k CounterKey) compare(other CounterKey) int {
 }
 
 func droppedTitle(v view) string {
-	if v.Name == "late" {
+	switch v.Name {
+	case "late":
 		return fmt.Sprintf("records have come too late for %q", v.Step)
+	case Unlisted:
+		return fmt.Sprintf("%q has input that needs attention", v.Step)
 	}
 	return fmt.Sprintf("%q has left records out", v.Step)
 }

@@ -52,6 +52,15 @@ func (l *timeline) want(t *testing.T, sentence string, says ...string) {
 	}
 }
 
+// A source also counts input as unlisted that it reads a second time.
+func TestUnlistedInputIsNotCalledLost(t *testing.T) {
+	l := newTimeline()
+	l.Declare([]LeftOut{{"count", Unlisted, "a look at the log"}})
+	l.Counters[CounterKey{"count", Unlisted}] = 1
+	l.pass(time.Minute, nil)
+	l.want(t, `keeps up, but "count" has input that needs attention`, "a look at the log")
+}
+
 func TestDropsFade(t *testing.T) {
 	l, key := newTimeline(), CounterKey{"count", "late"}
 	l.Counters[key] = 3

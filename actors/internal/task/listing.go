@@ -10,6 +10,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -164,7 +165,7 @@ func (l *lister) warn(unlisted operator.Unlisted) {
 		if text := err.Error(); !l.logged[text] {
 			l.logged[text] = true
 			l.env.Log.Warn("input needs attention", "step", l.step.Name, "err", err)
-			l.env.siteOf(l.step.Name).LeaveOut("unlisted", 1, "a look at the log, which names this input and its error")
+			l.env.siteOf(l.step.Name).LeaveOut(stats.Unlisted, 1, "a look at the log, which names this input and its error")
 		}
 	}
 }
