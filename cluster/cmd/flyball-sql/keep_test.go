@@ -491,3 +491,18 @@ func TestKeepTutorial(t *testing.T) {
 		}
 	}
 }
+
+// These policies get no latency goal by default, and must commit between checkpoints all the same.
+func TestKeepWithOtherGovernors(t *testing.T) {
+	for _, policy := range []string{"pid", "none"} {
+		t.Run(policy, func(t *testing.T) {
+			a := newAdmin(t, "")
+			p := a.live("revenue -governor " + policy)
+			a.do("DELETE FROM orders WHERE city = 'Lund'")
+			a.follows("revenue_live", "TABLE revenue")
+			if said := p.said(); strings.Contains(said, "only at checkpoints") {
+				t.Errorf("it does not commit between checkpoints:\n%s", said)
+			}
+		})
+	}
+}

@@ -193,11 +193,10 @@ func findJob(jobs []*job, name string) *job {
 // All state can be computed again from the database, so a run discards incompatible state. For that reason a job has
 // its own directory below -state, in which it meets no other script's state.
 func (k *keeper) setFlags(j *job) error {
-	flags := map[string]string{
-		"job": j.Name, "drop-state": "true", "interval": cmp.Or(k.host.Flag("interval"), defaultInterval),
-	}
+	flags := map[string]string{"job": j.Name, "drop-state": "true"}
+	// The other policies get no goal, and without one, -interval would end the commits between checkpoints.
 	if k.host.Flag("interval") == "" && cmp.Or(k.host.Flag("governor"), "governor") == "governor" {
-		flags["latency"] = cmp.Or(k.host.Flag("latency"), defaultLatency)
+		flags["interval"], flags["latency"] = defaultInterval, cmp.Or(k.host.Flag("latency"), defaultLatency)
 	}
 	switch dir := k.directory; {
 	case k.Publication != "" && k.Publication != j.Publication:
