@@ -69,7 +69,7 @@ func TestMigrationThatIsNotVisibleYet(t *testing.T) {
 		t.Errorf("a new partition makes its table suspect: %s", f.troubles())
 	}
 
-	// No result may have the new row beside the values from before the rewrite.
+	// No result may mix the new row with values from before the rewrite.
 	f.commitBehindStandby("ALTER TABLE items ALTER n TYPE int USING n * 100; INSERT INTO items VALUES (3, 'c', 300)")
 	f.awaitFailure("has been rewritten")
 	if lines := f.lines("items"); len(lines) != 2 {

@@ -36,7 +36,7 @@ func TestCommandLine(t *testing.T) {
 func TestHelpOfKeep(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
-	help := u.run(0, "help keep", "in between (default 10s)", "(default 40ms without -interval)", "(default keep)")
+	help := u.run(0, "help keep", "in between (default 10s)", "40ms without -interval and -governor", "(default keep)")
 	for _, text := range []string{"(default 1s)", "-copies-url", "-standby", "-drop-state"} {
 		if strings.Contains(help, text) {
 			t.Errorf("the help of keep has %q", text)

@@ -492,7 +492,7 @@ func TestKeepTutorial(t *testing.T) {
 	}
 }
 
-// These policies get no latency goal by default, and must commit between checkpoints all the same.
+// These policies get no latency goal by default, but must still commit between checkpoints.
 func TestKeepWithOtherGovernors(t *testing.T) {
 	for _, policy := range []string{"pid", "none"} {
 		t.Run(policy, func(t *testing.T) {

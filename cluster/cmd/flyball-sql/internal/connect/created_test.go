@@ -279,6 +279,12 @@ func TestLimitsOfMySQL(t *testing.T) {
 		}
 
 		d.wantCount(d.warnings(script([]string{"s::varchar(1000)"}, nil)), "c0 gets the length 768 instead of 1000", 1)
+		d.wantCount(d.warnings(script([]string{"s::varchar(900)", "s::varchar(800)"}, nil)), "drop the new table", 2)
+		d.exec(fmt.Sprint("DROP TABLE t", tables))
+		tables-- // the next script has the same name
+		d.wantCount(d.warnings(script([]string{"s::varchar(68)", "repeat(s, 700)::varchar(700)"}, nil)), "column", 0)
+		d.want(fmt.Sprint("SELECT char_length(c1) FROM t", tables), "700")
+
 		d.refuses(d.run(d.script(script([]string{"repeat(s, 769)"}, nil))), "column c0", "use a hash")
 		d.must(d.run(d.script(script([]string{"md5(repeat(s, 769))"}, []string{"repeat(s, 769)"}))))
 		d.refuses(d.run(d.script(script(repeat(33, "s"), nil))), "its key has 33 columns", "into one text")

@@ -44,7 +44,8 @@ var runHelp = map[string]string{
 	"state": "directory for checkpoints, without standbys; by default they are in the database",
 	"interval": "time between checkpoints; any value without -latency ends the commits in between (default " +
 		defaultInterval + ")",
-	"latency": "goal: time from a write to its results; paces commits (default " + defaultLatency + " without -interval)",
+	"latency": "goal: time from a write to results; paces commits (default " + defaultLatency +
+		" without -interval and -governor)",
 
 	"copies-url": "-", "standby": "-", "drop-state": "-",
 	"copies-lag": "upload checkpoints to the database in the background, at most this late",
