@@ -69,10 +69,11 @@ func TestSameFilesAsOpenMSIConsumer(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// No content is shorter than the one before it, because the real consumer would keep the end of that.
+	// No content is shorter than the one before it, because the real consumer would keep the end of that. No name ends
+	// in a dot, because its result then depends on the version of Python.
 	for _, upload := range []string{
 		"shot.txt|_skimmed|100|skimmed", "shot.txt||100|the whole", "a.b/shot.tar.gz|-1|100|archive",
-		"a.b/shot|.csv|100|no extension", ".shot|_x|100|hidden", "shot.|_x|100|dot", `a b/[é]\c||100|odd`,
+		"a.b/shot|.csv|100|no extension", ".shot|_x|100|hidden", `a b/[é]\c||100|odd`,
 		"older||200|first", "older||100|second one",
 		"restored||100|first 1", "restored||200|second 2", "restored||100|first 1 ",
 		"back||100|first", "back||200|other", "back||100|first",
@@ -89,7 +90,7 @@ func TestSameFilesAsOpenMSIConsumer(t *testing.T) {
 	dataflowtest.Run(t, func(g *dataflow.Graph) {
 		transfer.WriteDirectory(ReadOpenMSI(g, "in", topic, kafka.UntilEnd[transfer.Chunk]()), "archive", ours)
 	})
-	if got, want := treeOf(t, ours), treeOf(t, theirs); !maps.Equal(got, want) || len(want) != 13 {
+	if got, want := treeOf(t, ours), treeOf(t, theirs); !maps.Equal(got, want) || len(want) != 12 {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

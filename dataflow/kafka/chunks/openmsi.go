@@ -92,8 +92,9 @@ func joinPath(dir, name string) string {
 	return strings.Join(elements, "/")
 }
 
-// appendToStem inserts a suffix before the last extension of a file's name. As in pathlib, a dot at either end of the
-// name begins no extension.
+// appendToStem inserts a suffix before the last extension of a file's name. A dot at either end of the name begins no
+// extension, as in the pathlib of Python 3.13. Later versions take a final dot for one; following them would rename
+// files in existing archives.
 func appendToStem(file, suffix string) string {
 	_, name := path.Split(file)
 	ext := path.Ext(name)

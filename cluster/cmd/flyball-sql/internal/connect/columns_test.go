@@ -85,12 +85,16 @@ func TestChangedColumnsAreReadAgain(t *testing.T) {
 					columns, source.options, `connector = 'postgres', url = '@$DIR/url'`, query)
 			}
 
-			for i, v := range versions[:long.Cases(2, 2, len(versions))] {
+			addRows := func(round int) {
 				for shop := 1; shop <= 2; shop++ { // the second row moves event time past the first
-					id := 2*i + shop
+					id := 2*round + shop
 					psql(fmt.Sprintf(`INSERT INTO t (id, shop, a, b) VALUES (%d, %d, %[1]d, 100)`, id, shop))
 					source.add(id, psql(fmt.Sprint(`SELECT to_json(t) FROM t WHERE id = `, id)))
 				}
+			}
+
+			for i, v := range versions[:long.Cases(2, 2, len(versions))] {
+				addRows(i)
 				query := "SELECT shop, sum(" + v.sum + ") AS total FROM t JOIN shops USING (shop) GROUP BY 1"
 				p.must(p.start(script(v.columns, query)))
 				p.await(func() string { return psql("TABLE totals") }, psql(query))
@@ -101,13 +105,14 @@ func TestChangedColumnsAreReadAgain(t *testing.T) {
 				changed := script("b bigint", "SELECT shop, sum(b) AS total FROM t JOIN shops USING (shop) GROUP BY 1")
 				p.refuses(p.start(changed), "t/rows", "rows that are left", "another name", "-drop-state")
 
+				addRows(len(versions)) // a source that does not follow its file needs one
 				renamed := strings.NewReplacer("TABLE t ", "TABLE u ", "FROM t ", "FROM u ").Replace(changed)
 				job, err := cluster.Start(p.Context(), p.flow(renamed), nil,
 					cluster.Config{State: p.dir + "/state", DropState: true})
 				p.must(err)
 				p.job = job
 				t.Cleanup(func() { job.Wait() })
-				p.await(func() string { return psql("SELECT count(*) FROM totals WHERE total % 100 > 0") }, "0")
+				p.await(func() string { return psql("SELECT bool_and(total % 100 = 0) FROM totals") }, "t")
 			}
 		})
 	}
