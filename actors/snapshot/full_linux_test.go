@@ -120,6 +120,16 @@ func fillDisk(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
+	// The plain writer keeps no ballast, so the disk may fill before a volume is sealed in the background. Close then
+	// reports that, and the next Open needs room for the seal.
+	others, hasBallast := dir+"/others", !writers.IsPlain(t)
+	if !hasBallast {
+		if err := (volume.Disk{}).Reserve(others, 1<<20); err != nil {
+			t.Fatal(err)
+		}
+	}
+
 	o := begin(t, s)
 	o.publish(t, 1, o.write(t, 1, 50<<10, groupsUpTo(10)...))
 	for id := uint64(2); id < 5; id++ {
@@ -128,7 +138,6 @@ func fillDisk(t *testing.T, dir string) {
 		}
 	}
 
-	others := dir + "/others"
 	for n := int64(1); (volume.Disk{}).Reserve(others, n<<16) == nil; n++ { // take the remaining space
 	}
 	if err := fill(s, o.g, 5); !errors.Is(err, syscall.ENOSPC) {
@@ -139,7 +148,7 @@ func fillDisk(t *testing.T, dir string) {
 	} else {
 		checkWhole(t, s, m)
 	}
-	if err := s.Close(); err != nil {
+	if err := s.Close(); err != nil && (hasBallast || !errors.Is(err, syscall.ENOSPC)) {
 		t.Errorf("Close on a full disk: %v", err)
 	}
 
