@@ -12,9 +12,9 @@ const longCommit = time.Second
 
 // awaitVisible waits until queries see the current transaction of the stream, if one is open.
 //
-// Invariant: a change is never compared with a catalog or a table that is older than its transaction. The server sends
-// a transaction once its commit is in the WAL, but shows it to other sessions only afterwards, and not before the
-// synchronous standbys have it. A query in between would miss the transaction's own migration.
+// Invariant: a review during a transaction sees that transaction, and so does the search for a new partition's first
+// row. The server sends a transaction once its commit is in the WAL, but shows it to other sessions only afterwards,
+// and not before the synchronous standbys have it. A query in between would miss the transaction's own migration.
 func (r *reader) awaitVisible() error {
 	if !r.stream.isOpen || r.stream.isVisible {
 		return nil
