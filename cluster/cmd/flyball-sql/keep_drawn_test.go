@@ -138,7 +138,7 @@ func (s *market) compare(mayFail bool) {
 	}
 	for i := range s.views {
 		if mayFail {
-			refusal := reader.answer(fmt.Sprintf("CALL flyball_wait('2 min', live_table => 'v%d_live')", i))
+			refusal := reader.answer(waitFor(fmt.Sprintf("v%d_live", i)))
 			if strings.HasSuffix(refusal, "(SQLSTATE 55000)") {
 				continue
 			} else if refusal != "" {

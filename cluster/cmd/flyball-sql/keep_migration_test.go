@@ -40,8 +40,7 @@ func TestKeepSuspendsOneView(t *testing.T) {
 			p := a.live("revenue counts")
 			othersGoOn := func() {
 				a.awaitAnswer(p, states, "outdated live")
-				a.do(c.write, "UPDATE orders SET price = price + 1",
-					"CALL flyball_wait('2 min', live_table => 'revenue_live')")
+				a.do(c.write, "UPDATE orders SET price = price + 1", waitFor("revenue_live"))
 				a.want("SELECT count(*) FROM (TABLE revenue EXCEPT TABLE revenue_live) x", "0")
 				a.want(callWait, "…counts… is no longer updated…\n…"+c.problem+"…")
 			}
@@ -101,7 +100,7 @@ func TestKeepRefusesCollation(t *testing.T) {
 	a.run(1, a.keep("roll"), "-byte-order")
 	a.live("roll -byte-order").stop()
 	p := a.live("")
-	a.want(warning, "live text is in the order of its bytes…")
+	a.awaitAnswer(p, warning, "live text is in the order of its bytes…")
 	a.run(3, a.keep("-verify"), "a likely cause", `COLLATE "C"`)
 	a.do(view+`COLLATE "C") FROM people`, callWait)
 	a.run(0, a.keep("-verify"))

@@ -19,7 +19,9 @@ const (
 	problems  = "SELECT problem FROM flyball_keep.status WHERE problem IS NOT NULL"
 )
 
-func waitFor(table string) string { return "CALL flyball_wait('2 min', live_table => '" + table + "')" }
+func waitFor(table string) string {
+	return "CALL flyball_wait('" + waitLimit + "', live_table => '" + table + "')"
+}
 
 func statusOf(table, columns string) string {
 	return "SELECT " + columns + " FROM flyball_keep.status WHERE live_table = '" + table + "'"
@@ -251,7 +253,7 @@ func TestKeepSuspendsRefusingTable(t *testing.T) {
 	a.do(callWait, `CREATE UNIQUE INDEX ON cities_live (city);
 		CREATE TABLE goals (city text CONSTRAINT known REFERENCES cities_live (city)); INSERT INTO goals VALUES ('Lund')`,
 		callWait)
-	a.want(statusOf("cities_live", "state, warning"), "live the foreign key known of goals…")
+	a.awaitAnswer(p, statusOf("cities_live", "state, warning"), "live the foreign key known of goals…")
 
 	a.do("DELETE FROM orders WHERE city = 'Lund'", waitFor("revenue_live"))
 	a.want("SELECT count(*) FROM revenue_live WHERE city = 'Lund'", "0")
@@ -290,7 +292,7 @@ func TestKeepGoesOnBesideLoad(t *testing.T) {
 	a.start(a.keep("counts")).awaitText("keeping")
 	a.do("INSERT INTO orders (city, price) VALUES ('Bern', 2)", waitFor("revenue_live"))
 	a.want("SELECT total FROM revenue_live WHERE city = 'Bern'", "2.00")
-	a.want(states, "loading live live")
+	a.awaitAnswer(p, states, "loading live live") // a table is behind after a slow handover, until the next heartbeat
 	must(t, blocker.Close(a.ctx))
 	a.follows("counts_live", "TABLE counts")
 }

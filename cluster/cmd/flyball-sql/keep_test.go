@@ -104,7 +104,7 @@ func (a *admin) awaitAnswer(p *process, statements, pattern string) {
 	p.await(func() string { return lacking(a.answer(statements), pattern) })
 }
 
-const callWait = "CALL public.flyball_wait('2 min')"
+const callWait = "CALL public.flyball_wait('" + waitLimit + "')"
 
 // follows writes an order, and compares a table with a query.
 func (a *admin) follows(table, query string) {
@@ -134,7 +134,7 @@ func (a *admin) readOwnWrites(more func(reads int) bool) (wait func()) {
 				total += price
 				_, err := conn.Exec(a.ctx, "INSERT INTO public.orders (city, price) VALUES ($1, $2)", city, price)
 				if err == nil {
-					_, err = conn.Exec(a.ctx, "CALL public.flyball_wait($1)", "2 min")
+					_, err = conn.Exec(a.ctx, "CALL public.flyball_wait($1)", waitLimit)
 				}
 				if err == nil {
 					err = conn.QueryRow(a.ctx, "SELECT total::int FROM public.revenue_live WHERE city = $1", city).
@@ -421,7 +421,7 @@ func TestKeepSeveralJobs(t *testing.T) {
 
 	first.stop()
 	a.want("CALL flyball_wait('1 s')", `…job "keep" is stopped…`)
-	a.do(`SET search_path = "a.B"`, "CALL flyball_wait('2 min', 'other')", "RESET ALL")
+	a.do(`SET search_path = "a.B"`, "CALL flyball_wait('"+waitLimit+"', 'other')", "RESET ALL")
 	a.run(0, a.keep("-remove -job keep"))
 	a.follows(`"a.B".revenue_live`, `TABLE "a.B".revenue`)
 	second.stop()

@@ -45,8 +45,15 @@ type user struct {
 	dir, bin string
 }
 
+// These limits end a test that hangs. A busy machine may take minutes to start a job. The limit of flyball_wait is the
+// shorter one, because its error names the cause.
+const (
+	testLimit = 12 * time.Minute
+	waitLimit = "8 min"
+)
+
 func newUser(t *testing.T) *user {
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testLimit)
 	t.Cleanup(cancel)
 	u := &user{t, ctx, t.TempDir(), t.TempDir()}
 	self, err := os.Executable()
