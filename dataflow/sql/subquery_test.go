@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
 // judgeFile compares the queries of a file with PostgreSQL at each commit. Empty lines divide its statements.
@@ -60,7 +62,7 @@ func TestManySubqueries(t *testing.T) {
 	for i := range 12 {
 		nested = fmt.Sprintf("SELECT count(*) FROM t t%d WHERE id < u.v AND v < (%s AND id > t%[1]d.id)", i, nested)
 	}
-	sum := "SELECT 0" + strings.Repeat(" + (SELECT count(*) FROM t WHERE v < u.v)", 40)
+	sum := "SELECT 0" + strings.Repeat(" + (SELECT count(*) FROM t WHERE v < u.v)", long.Cases(14, 14, 40))
 	for _, query := range []string{
 		"SELECT (" + nested + ") FROM u",
 		sum + " FROM u",
