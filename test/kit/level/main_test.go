@@ -117,7 +117,7 @@ func TestOrderAndRecord(t *testing.T) {
 	}
 	got, err := readResults(file)
 	if err != nil || len(got) != 2 || got[1].Level != "second" || len(got[0].Tests) != 2 ||
-		!slices.Equal(got[0].Problems, []string{"suite/bad.TestWrong failed"}) {
+		!slices.Equal(got[0].Problems, []string{"suite/bad.TestWrong failed: bad_test.go:7: got 1, want 2"}) {
 		t.Fatalf("got results %+v and error %v, want both levels and the failure of the first", got, err)
 	}
 	if first := got[0]; first.CPUSeconds <= 0 || len(first.Packages) != 1 || first.Packages[0].Package != "suite/bad" ||

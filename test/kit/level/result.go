@@ -81,6 +81,8 @@ type watcher struct {
 	// logs has the output of unfinished tests, by package and test. The package's own output has the name "".
 	logs       map[string]map[string][]byte
 	cpuSeconds map[string]float64 // by package
+	// causes has the first line of the first error of unfinished tests, by package, a dot and test.
+	causes map[string]string
 }
 
 // framing matches the lines that say which test prints the next ones.
@@ -88,12 +90,12 @@ var framing = regexp.MustCompile(`^=== (RUN|PAUSE|CONT|NAME) `)
 
 // watch reads events of go test -json up to an error, which it returns. It passes on all other lines.
 func watch(level string, lines *bufio.Reader, out *log.Logger) (_ result, err error) {
-	w := watcher{result{Level: level}, out, map[string]map[string][]byte{}, map[string]float64{}}
+	w := watcher{result{Level: level}, out, map[string]map[string][]byte{}, map[string]float64{}, map[string]string{}}
 	for err == nil {
 		var line []byte
 		var e struct {
-			Action, Package, Test, Output string
-			Elapsed                       float64
+			Action, Package, Test, Output, OutputType string
+			Elapsed                                   float64
 		}
 		if line, err = lines.ReadBytes('\n'); json.Unmarshal(line, &e) != nil || e.Action == "" {
 			e.Action, e.Output = "build-output", string(line)
@@ -101,6 +103,9 @@ func watch(level string, lines *bufio.Reader, out *log.Logger) (_ result, err er
 		pkg := strings.TrimPrefix(e.Package, "github.com/flyball-stream/flyball/")
 		if pkg != "" && w.logs[pkg] == nil {
 			w.logs[pkg] = map[string][]byte{}
+		}
+		if name := pkg + "." + e.Test; e.OutputType == "error" && w.causes[name] == "" {
+			w.causes[name] = strings.TrimSpace(e.Output)
 		}
 		cpuSeconds, isTiming := cpuSecondsIn(e.Output)
 		switch logs := w.logs[pkg]; {
@@ -130,13 +135,17 @@ func watch(level string, lines *bufio.Reader, out *log.Logger) (_ result, err er
 
 func (w *watcher) endTest(t test) {
 	logs := w.logs[t.Package]
-	text := logs[t.Name]
+	text, cause := logs[t.Name], w.causes[t.String()]
 	delete(logs, t.Name)
+	delete(w.causes, t.String())
 	w.Tests = append(w.Tests, t)
 
 	switch at := bytes.Index(text, []byte("panic: test timed out")); {
 	case t.Outcome == fail:
-		w.problem("%s failed", t)
+		if cause != "" { // a CI service may keep only the end of a long log
+			cause = fmt.Sprintf(": %.300s", cause)
+		}
+		w.problem("%s failed%s", t, cause)
 		w.out.Printf("=== %s\n%s", t, text)
 	case t.Outcome == skip && !maySkip(w.Level, t, string(text)):
 		w.problem("%s was skipped; let it run, or give the reason in test/kit/level/skips.go", t)
