@@ -81,7 +81,8 @@ type watcher struct {
 	// logs has the output of unfinished tests, by package and test. The package's own output has the name "".
 	logs       map[string]map[string][]byte
 	cpuSeconds map[string]float64 // by package
-	// causes has the first line of the first error of unfinished tests, by package, a dot and test.
+	// causes has the first error line of each unfinished test, by [test.String]. The summary repeats it, because a CI
+	// service may keep only the end of a long log.
 	causes map[string]string
 }
 
@@ -142,7 +143,7 @@ func (w *watcher) endTest(t test) {
 
 	switch at := bytes.Index(text, []byte("panic: test timed out")); {
 	case t.Outcome == fail:
-		if cause != "" { // a CI service may keep only the end of a long log
+		if cause != "" {
 			cause = fmt.Sprintf(": %.300s", cause)
 		}
 		w.problem("%s failed%s", t, cause)
