@@ -21,14 +21,22 @@ import (
 // A Kind is the name of a server in test/servers/brokers.sh.
 type Kind string
 
-// The kinds of servers. MySQL is not among the shared ones.
+// The kinds of servers that tests may share.
 const (
 	NATS      Kind = "nats"
 	RabbitMQ  Kind = "rabbitmq"
 	Mosquitto Kind = "mosquitto"
 	Redis     Kind = "redis"
 	MariaDB   Kind = "mariadb"
-	MySQL     Kind = "mysql"
+)
+
+// The kinds of servers that each test starts for itself.
+const (
+	OldestNATS   Kind = "nats-oldest"
+	RabbitMQMQTT Kind = "rabbitmq-mqtt" // its address is that of the MQTT plugin
+	Sentinel     Kind = "sentinel"
+	MySQL        Kind = "mysql"
+	portMapper   Kind = "epmd"
 )
 
 // Shared returns the address of the server that $BROKERS names. Without one, it starts a server for the test.
@@ -107,7 +115,7 @@ func StartWithDefaults(t testing.TB, kind Kind, settings ...string) *Server {
 
 func newServer(t testing.TB, kind Kind) *Server {
 	s := &Server{Dir: t.TempDir(), t: t, kind: kind}
-	for range 3 {
+	for range 4 {
 		s.ports = append(s.ports, strconv.Itoa(port.Number(t)))
 	}
 	s.Address = net.JoinHostPort("127.0.0.1", s.ports[0])
@@ -135,6 +143,13 @@ const guarded = `exec 3<&0; (cat <&3; kill -KILL 0) & exec "$@" </dev/null`
 // Start starts a server that is stopped, and waits until it listens.
 func (s *Server) Start() {
 	s.t.Helper()
+	s.launch()
+	s.await()
+}
+
+// launch starts the server's process.
+func (s *Server) launch() {
+	s.t.Helper()
 	log, err := os.OpenFile(filepath.Join(s.Dir, "log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		s.t.Fatal(err)
@@ -155,11 +170,15 @@ func (s *Server) Start() {
 		_ = cmd.Wait() // the log has the cause
 		close(ended)
 	}()
+}
 
+// await waits until a server that has been launched listens.
+func (s *Server) await() {
+	s.t.Helper()
 	for deadline := time.After(10 * time.Minute); !s.listens(); {
 		select {
 		case <-time.After(20 * time.Millisecond):
-		case <-ended:
+		case <-s.ended:
 			s.t.Fatalf("%s has exited:\n%s", s.kind, s.Log())
 		case <-deadline:
 			s.t.Fatalf("%s does not listen:\n%s", s.kind, s.Log())
