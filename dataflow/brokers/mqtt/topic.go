@@ -16,8 +16,9 @@ import (
 
 // A Topic is a topic to publish to. It implements [queue.Target].
 type Topic struct {
-	server Server
-	name   string
+	server   Server
+	name     string
+	retained bool
 }
 
 var _ queue.Target = Topic{}
@@ -26,7 +27,14 @@ var _ queue.Target = Topic{}
 //
 // Headers become user properties, except for content-type. A message is refused if it is too large, or if MQTT does not
 // allow its topic or a header. One that no client has subscribed to is counted as "unrouted", if the broker tells.
-func (s Server) Topic(name string) Topic { return Topic{s, name} }
+func (s Server) Topic(name string) Topic { return Topic{server: s, name: name} }
+
+// Retain returns t with messages that the broker keeps for later subscribers: the latest one of each topic. A message
+// with an empty body removes that.
+func (t Topic) Retain() Topic {
+	t.retained = true
+	return t
+}
 
 // String names the topic and its broker.
 func (t Topic) String() string { return fmt.Sprintf("the topic %q at %v", t.name, t.server.link()) }
@@ -49,7 +57,7 @@ func (t Topic) Connect(ctx context.Context, site operator.Site) (queue.Publisher
 	if err != nil {
 		return nil, err
 	}
-	p := &publisher{connection: c, topic: t.name, site: site, window: 1000, maxSize: 1 << 28, fits: -1}
+	p := &publisher{connection: c, topic: t.name, retains: t.retained, site: site, window: 1000, maxSize: 1 << 28, fits: -1}
 	if n := c.granted.Properties.ReceiveMaximum; n != nil {
 		p.window = max(1, min(p.window, int(*n)))
 	}
@@ -62,6 +70,7 @@ func (t Topic) Connect(ctx context.Context, site operator.Site) (queue.Publisher
 type publisher struct {
 	*connection
 	topic   string
+	retains bool
 	site    operator.Site
 	window  int   // the most unconfirmed messages
 	maxSize int64 // of a packet
@@ -166,7 +175,7 @@ func (p *publisher) packetOf(m *queue.Outgoing) (*packets.Publish, error) {
 			properties.User = append(properties.User, packets.User{Key: name, Value: value})
 		}
 	}
-	packet := &packets.Publish{Topic: topic, QoS: 1, Payload: m.Body, Properties: properties}
+	packet := &packets.Publish{Topic: topic, QoS: 1, Retain: p.retains, Payload: m.Body, Properties: properties}
 	if size, err := packet.WriteTo(io.Discard); err != nil || size > p.maxSize {
 		return nil, fmt.Errorf("with its body of %d bytes it exceeds the broker's packet size of %d; write smaller "+
 			"records, or raise the limit (in Mosquitto: max_packet_size)", len(m.Body), p.maxSize)
