@@ -37,6 +37,8 @@ type Subscription struct {
 	IsResumed bool
 	// Window is the most messages that the broker may deliver ahead of their acknowledgement, at most 65,535.
 	Window int
+	// Fields has the members of a JSON object that the source's format reads. It is nil if they are not known.
+	Fields []string
 	// Site takes the counters and troubles of the driver.
 	Site operator.Site
 }
@@ -45,6 +47,8 @@ type Subscription struct {
 //
 // Receive runs at the same time as the other methods, which do not overlap each other. Each must return when its
 // context ends. Close is called last. The broker must then deliver the unacknowledged messages again.
+//
+// A consumer may also be a [Widener].
 type Consumer interface {
 	// Terms returns the limits that the broker has set.
 	Terms() Terms
@@ -63,6 +67,14 @@ type Consumer interface {
 	Close() error
 }
 
+// A Widener is a [Consumer] with [Terms.MaxDeliveries] whose broker pushes messages. It begins with a window of one
+// message, because each message in the window loses a delivery if the flow ends.
+type Widener interface {
+	// Widen raises the window, at most to [Subscription.Window]. It is called only while the window is full, so no
+	// message is on its way. Receipts stay valid.
+	Widen(ctx context.Context, window int) error
+}
+
 // UnknownBacklog is the result of [Consumer.Backlog] for a broker that does not count waiting messages.
 const UnknownBacklog = -1
 
@@ -70,6 +82,15 @@ const UnknownBacklog = -1
 type Terms struct {
 	// Window is the broker's own limit of unacknowledged messages, if it is known.
 	Window int
+	// WindowSetting names the setting with that limit, even if its value is not known.
+	WindowSetting string
+	// MaxDeliveries is the number of deliveries after which the broker gives a message up, or 0 if it never does. The
+	// source then fetches fewer messages ahead the more [Delivery.Returns] they have. So the consumer must be a
+	// [Widener], or ask the broker for no more than the limit of Receive.
+	MaxDeliveries int
+	// CanPause says that the consumer holds few messages beyond those that Receive has returned. A source whose buffer
+	// is full then stops calling Receive. Otherwise it discards messages, and subscribes again with a smaller window.
+	CanPause bool
 	// Lease is the time after which the broker takes back a message that was neither acknowledged nor extended.
 	Lease time.Duration
 	// Disorder is the time for which messages of earlier consumers may still arrive behind newer ones, because their
@@ -86,6 +107,16 @@ type Delivery struct {
 	Header      map[string]string
 	Redelivered bool
 	Body        []byte
+	// Returns is the number of earlier deliveries that count towards [Terms.MaxDeliveries].
+	Returns int
+	// IsUnrepeatable says that the broker will not deliver the message again. The source keeps it even if the connection
+	// is lost. The consumer must have [Terms.CanPause].
+	IsUnrepeatable bool
+	// IsRemoval marks a notice that something is gone from the broker. The source counts it as "removals", and
+	// acknowledges it without decoding it.
+	IsRemoval bool
+	// MayBeRemoval marks a message that is such a notice if the source's format cannot decode it.
+	MayBeRemoval bool
 	// Receipt identifies the delivery to its consumer. It is kept until the acknowledgement, so it must not refer to
 	// the body.
 	Receipt any
