@@ -10,6 +10,7 @@
 # Only run starts these kinds:
 #
 #   nats-oldest    the oldest NATS that is supported
+#   redis-oldest   the oldest Redis that is supported
 #   rabbitmq-mqtt  RabbitMQ with its MQTT plugin on the first port, and AMQP on the fourth
 #   epmd           the port mapper that the nodes of a RabbitMQ cluster share
 #   sentinel       Redis Sentinel
@@ -64,6 +65,7 @@ install() (
 	rabbitmq) from_conda rabbitmq rabbitmq-server=4.2 ;;
 	mosquitto) from_conda mosquitto mosquitto=2.0 ;;
 	redis) from_conda redis redis-server=8 ;;
+	redis-oldest) from_conda redis-oldest redis-server=7.0 ;;
 	mysql) from_conda mysql mysql-server=9 ;;
 	mariadb)
 		[[ -x /usr/sbin/mariadbd && -x /usr/bin/my_print_defaults ]] ||
@@ -141,6 +143,8 @@ run_redis() {
 	CONF
 	exec redis-server ./redis.conf
 }
+
+run_redis-oldest() { run_redis "$@"; }
 
 run_sentinel() {
 	is_rewritten sentinel.conf || configure sentinel.conf <<-CONF

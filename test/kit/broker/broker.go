@@ -33,6 +33,7 @@ const (
 // The kinds of servers that each test starts for itself.
 const (
 	OldestNATS   Kind = "nats-oldest"
+	OldestRedis  Kind = "redis-oldest"
 	RabbitMQMQTT Kind = "rabbitmq-mqtt" // its address is that of the MQTT plugin
 	Sentinel     Kind = "sentinel"
 	MySQL        Kind = "mysql"

@@ -4,9 +4,12 @@ package broker
 
 import (
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/flyball-stream/flyball/test/kit/wait"
 )
 
 // A Cluster has servers that belong to one test. They may still be electing a leader when they listen.
@@ -93,7 +96,7 @@ func StartRabbitMQCluster(t testing.TB, kind Kind, settings ...string) Cluster {
 const MasterName = "main"
 
 // StartRedisCluster starts a primary, its replica, and three Sentinels. These begin a failover when the primary has not
-// answered for two seconds.
+// answered for two seconds. It returns when they know each other and the replica, so that a failover can succeed.
 func StartRedisCluster(t testing.TB, settings ...string) (servers, sentinels Cluster) {
 	t.Helper()
 	servers, sentinels = newCluster(t, Redis, 2), newCluster(t, Sentinel, 3)
@@ -109,5 +112,28 @@ func StartRedisCluster(t testing.TB, settings ...string) (servers, sentinels Clu
 			fmt.Sprintf("sentinel failover-timeout %s 5000", MasterName))
 	}
 	sentinels.Start()
+	for _, s := range sentinels {
+		s.awaitAnswer("INFO sentinel", "sentinels=3")
+		s.awaitAnswer("SENTINEL REPLICAS "+MasterName, "master-link-status\r\n$2\r\nok")
+	}
 	return servers, sentinels
+}
+
+// awaitAnswer repeats a command of Redis until its answer contains a text.
+func (s *Server) awaitAnswer(command, text string) {
+	s.t.Helper()
+	err := wait.Until(s.ended, func() (bool, any) {
+		c, err := net.Dial("tcp", s.Address)
+		if err != nil {
+			return false, err
+		}
+		defer c.Close()
+		fmt.Fprintf(c, "%s\r\n", command)
+		_ = c.(*net.TCPConn).CloseWrite() // so the server hangs up after its answer
+		answer, err := io.ReadAll(c)
+		return strings.Contains(string(answer), text), err
+	})
+	if err != nil {
+		s.t.Fatalf("%s does not answer %s with %q: %v\n%s", s.kind, command, text, err, s.Log())
+	}
 }
