@@ -20,7 +20,9 @@ import (
 
 const (
 	// answerTime is how long a server may take for a login or a request.
-	answerTime = 15 * time.Second
+	answerTime = 10 * time.Second
+	// hastyTime is how long a server may take while another could be asked instead.
+	hastyTime = 3 * time.Second
 	// closeTime is how long a connection that is closed may take to send its last bytes.
 	closeTime = time.Second
 )
@@ -50,11 +52,15 @@ func (s Server) connect(ctx context.Context, site operator.Site) (*conn, error) 
 	if err != nil {
 		return nil, err
 	}
+	loginTime := answerTime
+	if strings.Contains(urls, ",") {
+		loginTime = hastyTime
+	}
 	alive, fail := context.WithCancelCause(context.Background())
-	d := &dialer{ctx: ctx, keep: func() bool { return true }}
+	d := &dialer{ctx: ctx, timeout: min(loginTime, answerTime/2), keep: func() bool { return true }}
 	options = append(options,
 		nats.Name(strings.TrimSpace("flyball "+site.Flow+" "+site.Step)),
-		nats.NoReconnect(), nats.Timeout(answerTime), nats.SkipHostLookup(), nats.SetCustomDialer(d),
+		nats.NoReconnect(), nats.Timeout(loginTime), nats.SkipHostLookup(), nats.SetCustomDialer(d),
 		nats.ClosedHandler(func(nc *nats.Conn) { fail(explain(cmp.Or(nc.LastError(), errSilent))) }),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			if errors.Is(err, nats.ErrBadHeaderMsg) {
@@ -82,15 +88,16 @@ func (s Server) connect(ctx context.Context, site operator.Site) (*conn, error) 
 
 // A dialer ends a login when its context does, which the client cannot.
 type dialer struct {
-	ctx    context.Context
-	socket net.Conn    // the latest
-	err    error       // of the latest call
-	keep   func() bool // detaches the socket from the context
+	ctx     context.Context
+	timeout time.Duration
+	socket  net.Conn    // the latest
+	err     error       // of the latest call
+	keep    func() bool // detaches the socket from the context
 }
 
 func (d *dialer) Dial(network, address string) (net.Conn, error) {
 	d.keep()
-	socket, err := (&net.Dialer{Timeout: answerTime / 3}).DialContext(d.ctx, network, address)
+	socket, err := (&net.Dialer{Timeout: d.timeout}).DialContext(d.ctx, network, address)
 	d.socket, d.err = socket, err
 	if err == nil {
 		d.keep = context.AfterFunc(d.ctx, func() { _ = socket.Close() })

@@ -135,23 +135,19 @@ func (c Consumer) Subscribe(ctx context.Context, s queue.Subscription) (_ queue.
 	if err != nil {
 		return nil, err
 	}
-	info := consumer.CachedInfo()
-	config := &info.Config
-	p, err := newPuller(conn, c.stream.name, c.durable, min(leastPullBytes, cmp.Or(config.MaxRequestMaxBytes, 1<<30)))
-	if err != nil {
-		return nil, err
-	}
-	p.expires = min(pullTime, cmp.Or(config.MaxRequestExpires, pullTime))
 	return &subscription{
-		conn: conn, handle: consumer, puller: p, terms: termsOf(info), closeTime: closeTime,
-		maxBatch: min(maxPull, cmp.Or(config.MaxRequestBatch, maxPull)),
-		idPrefix: strconv.FormatInt(stream.Created.UnixNano(), 36) + "-",
+		conn: conn, handle: consumer, fetcher: newFetcher(conn, consumer), terms: termsOf(consumer.CachedInfo()),
+		closeTime: closeTime,
+		idPrefix:  strconv.FormatInt(stream.Created.UnixNano(), 36) + "-",
 	}, nil
 }
 
 func termsOf(info *jetstream.ConsumerInfo) queue.Terms {
 	waits := append([]time.Duration{info.Config.AckWait}, info.Config.BackOff...)
-	terms := queue.Terms{Window: max(0, info.Config.MaxAckPending), Lease: slices.Min(waits)}
+	terms := queue.Terms{
+		Window: max(0, info.Config.MaxAckPending), WindowSetting: "max_ack_pending",
+		MaxDeliveries: max(0, info.Config.MaxDeliver), CanPause: true, Lease: slices.Min(waits),
+	}
 	if info.NumAckPending > 0 {
 		terms.Disorder = slices.Max(waits) + time.Second // the server's timer is not exact
 	}
@@ -162,9 +158,8 @@ func termsOf(info *jetstream.ConsumerInfo) queue.Terms {
 type subscription struct {
 	conn      *conn
 	handle    jetstream.Consumer
-	puller    *puller
+	fetcher   *fetcher
 	terms     queue.Terms
-	maxBatch  int
 	idPrefix  string
 	closeTime time.Duration // for handing messages back
 
@@ -175,36 +170,58 @@ type subscription struct {
 func (s *subscription) Terms() queue.Terms { return s.terms }
 
 func (s *subscription) Receive(ctx context.Context, limit int) ([]queue.Delivery, error) {
-	if err := s.puller.request(min(limit, s.maxBatch)); err != nil {
-		return nil, err
+	messages, err := s.fetcher.receive(ctx, limit)
+	if err != nil {
+		return nil, s.diagnose(ctx, err)
 	}
-	deliveries, err := s.puller.receive(ctx, nil, limit)
-	received := make([]queue.Delivery, 0, len(deliveries))
+	received := make([]queue.Delivery, len(messages))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, d := range deliveries {
-		if d.Msg != nil {
-			received, s.held = append(received, s.convert(d)), append(s.held, d.Reply)
+	for i, m := range messages {
+		if received[i], err = s.convert(m); err != nil {
+			return nil, err
 		}
+		s.held = append(s.held, m.Reply())
 	}
-	return received, err
+	return received, nil
 }
 
-func (s *subscription) convert(d delivery) queue.Delivery {
+// diagnose adds a remedy to the error of a fetch. The client has no error value for a consumer that is too busy.
+func (s *subscription) diagnose(ctx context.Context, err error) error {
+	if errors.Is(err, nats.ErrNoResponders) {
+		return errLostFetch
+	}
+	ctx, cancel := context.WithTimeout(ctx, closeTime)
+	defer cancel()
+	info, infoErr := ask(ctx, s.conn, s.handle.Info)
+	if infoErr == nil && info.NumWaiting >= info.Config.MaxWaiting {
+		return fmt.Errorf("%w; other clients have all %d requests that the consumer's max_waiting allows, so stop "+
+			"them, or create the consumer with a higher limit", err, info.Config.MaxWaiting)
+	}
+	return err
+}
+
+func (s *subscription) convert(m jetstream.Msg) (queue.Delivery, error) {
+	d, err := parseReply(m.Reply())
+	if err != nil {
+		return queue.Delivery{}, err
+	}
+	header := m.Headers()
 	to := queue.Delivery{
-		ID: d.Header.Get(jetstream.MsgIDHeader), Topic: d.Subject, Time: time.Unix(0, d.time).UTC(),
-		Redelivered: d.isRepeat, Body: d.Data, Receipt: d.Reply,
+		ID: header.Get(jetstream.MsgIDHeader), Topic: m.Subject(), Time: time.Unix(0, d.time).UTC(),
+		Redelivered: d.returns > 0, Returns: d.returns, Body: m.Data(), IsRemoval: isRemoval(header, m.Data()),
+		Receipt: m.Reply(),
 	}
 	if to.ID == "" {
 		to.ID = s.idPrefix + strconv.FormatUint(d.sequence, 10)
 	}
-	if len(d.Header) > 0 {
-		to.Header = make(map[string]string, len(d.Header))
-		for name, values := range d.Header {
+	if len(header) > 0 {
+		to.Header = make(map[string]string, len(header))
+		for name, values := range header {
 			to.Header[name] = strings.Join(values, ",")
 		}
 	}
-	return to
+	return to, nil
 }
 
 func (s *subscription) Acknowledge(ctx context.Context, receipts []any) error {
@@ -251,25 +268,12 @@ func (s *subscription) Backlog(ctx context.Context) (int64, error) {
 // subscription need not wait for their leases.
 func (s *subscription) Close() error {
 	defer s.conn.close()
-	ctx, cancel := context.WithTimeout(context.Background(), s.closeTime)
-	defer cancel()
-	defer context.AfterFunc(ctx, s.conn.abort)()
-
-	// The open request must end first, or it would get the messages again.
-	if err := s.puller.sub.Drain(); err != nil {
-		return err
-	}
-	if err := s.conn.nc.FlushWithContext(ctx); err != nil {
-		return err
-	}
+	unread := s.fetcher.finish() // an open request would get the messages again
 	var receipts []any
 	for _, receipt := range s.held {
 		receipts = append(receipts, receipt)
 	}
-	for len(s.puller.arrivals) > 0 {
-		if m := <-s.puller.arrivals; m.Reply != "" {
-			receipts = append(receipts, m.Reply)
-		}
-	}
-	return s.answer(ctx, receipts, "-NAK")
+	ctx, cancel := context.WithTimeout(context.Background(), s.closeTime)
+	defer cancel()
+	return s.answer(ctx, append(receipts, unread...), "-NAK")
 }

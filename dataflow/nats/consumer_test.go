@@ -3,6 +3,7 @@
 package nats
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"testing"
@@ -67,7 +68,8 @@ func TestCloseHandsMessagesBack(t *testing.T) {
 
 	c, err := from.Subscribe(t.Context(), queue.Subscription{})
 	must(t, err)
-	if got, want := c.Terms(), (queue.Terms{Window: 1000, Lease: time.Hour}); got != want {
+	want := queue.Terms{Window: 1000, WindowSetting: "max_ack_pending", CanPause: true, Lease: time.Hour}
+	if got := c.Terms(); got != want {
 		t.Errorf("got the terms %v, want %v", got, want)
 	}
 	first := receive(t, c, 10)
@@ -86,7 +88,8 @@ func TestCloseHandsMessagesBack(t *testing.T) {
 		t.Errorf("the disorder is %v with pending messages", got)
 	}
 	for i, d := range receive(t, c, 19) {
-		if string(d.Body) != strconv.Itoa(i+2) || d.Redelivered != (i < 9) || i < 9 && d.ID != first[i+1].ID {
+		if string(d.Body) != strconv.Itoa(i+2) || d.Redelivered != (i < 9) || d.Redelivered != (d.Returns == 1) ||
+			i < 9 && d.ID != first[i+1].ID {
 			t.Errorf("delivery %d is %+v", i, d)
 		}
 	}
@@ -110,4 +113,57 @@ func TestUnsuitableConsumers(t *testing.T) {
 	} {
 		wantText(t, newBench(t).consume(f.server.Consumer(f.name, name)).end(), want)
 	}
+}
+
+func subscribe(t *testing.T, from Consumer) queue.Consumer {
+	t.Helper()
+	c, err := from.Subscribe(t.Context(), queue.Subscription{})
+	must(t, err)
+	t.Cleanup(func() { _ = c.Close() })
+	return c
+}
+
+func TestCloseHandsBackWhatReceiveHasNotReturned(t *testing.T) {
+	f := shared(t)
+	from := f.workQueue(jetstream.ConsumerConfig{AckWait: time.Hour})
+	first, err := from.Subscribe(t.Context(), queue.Subscription{})
+	must(t, err)
+	f.publish("a", 1, 1)
+	for got := 0; got == 0; {
+		deliveries, err := first.Receive(t.Context(), 100)
+		must(t, err)
+		got = len(deliveries)
+	}
+	f.publish("a", 2, 20)
+	first.(*subscription).closeTime = patience
+	must(t, first.Close())
+	for i, d := range receive(t, subscribe(t, from), 20) {
+		if string(d.Body) != strconv.Itoa(i+1) {
+			t.Errorf("delivery %d is %+v", i, d)
+		}
+	}
+}
+
+func TestMaxWaiting(t *testing.T) {
+	f := shared(t)
+	from := f.workQueue(jetstream.ConsumerConfig{MaxWaiting: 1})
+	other, err := f.stream.Consumer(t.Context(), "flow")
+	must(t, err)
+	ctx, stop := context.WithTimeout(t.Context(), patience)
+	defer stop()
+	_, err = other.Fetch(1, jetstream.FetchContext(ctx))
+	must(t, err)
+	until(t, func() (bool, any) { info, err := other.Info(ctx); return err == nil && info.NumWaiting == 1, err })
+	b := newBench(t).consume(from)
+	b.wantLog("max_waiting")
+	stop()
+	must(t, f.js.Conn().Flush())
+	f.publish("a", 1, 3)
+	b.wantAll(3)
+}
+
+func TestServerLimitsBatches(t *testing.T) {
+	f, _ := own(t, "jetstream { limits { max_request_batch: 7 } }")
+	f.plain().publish("a", 1, 50)
+	newBench(t).read(f.in()).wantOutput(span(1, 50))
 }

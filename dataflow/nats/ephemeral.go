@@ -47,7 +47,24 @@ func createFiltered(
 }
 
 // createConsumer creates a consumer in memory that takes no acknowledgements.
+//
+// A cluster puts it on any server of the stream, even on one that has just died. So the first tries are short.
 func createConsumer(
+	ctx context.Context, c *conn, stream *jetstream.StreamInfo, config jetstream.ConsumerConfig,
+) (*jetstream.ConsumerInfo, error) {
+	for range 2 * (stream.Config.Replicas - 1) {
+		hasty, cancel := context.WithTimeout(ctx, hastyTime)
+		info, err := createOnce(hasty, c, stream, config)
+		isLate := err != nil && hasty.Err() != nil && ctx.Err() == nil
+		cancel()
+		if !isLate {
+			return info, err
+		}
+	}
+	return createOnce(ctx, c, stream, config)
+}
+
+func createOnce(
 	ctx context.Context, c *conn, stream *jetstream.StreamInfo, config jetstream.ConsumerConfig,
 ) (*jetstream.ConsumerInfo, error) {
 	config.Name, config.AckPolicy = "flyball-"+rand.Text(), jetstream.AckNonePolicy
@@ -67,6 +84,7 @@ func createConsumer(
 	case errors.Is(err, jetstream.ErrMaximumConsumersLimit):
 		return nil, fmt.Errorf("%w; raise max_consumers of the stream or the account", err)
 	case err != nil:
+		deleteConsumer(c, stream.Config.Name, config.Name) // only the answer may be missing
 		return nil, err
 	}
 	return consumer.CachedInfo(), nil

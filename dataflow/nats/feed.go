@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,9 @@ import (
 
 // lookPause is the least time between two looks at a stream while messages trickle in behind gaps.
 const lookPause = 10 * time.Millisecond
+
+// errStalled says that a consumer answers, but has not moved for [answerTime].
+var errStalled = errors.New("messages wait, but the server delivers none; look into its log")
 
 // A feed fetches the messages of a stream for a reader, through consumers that it replaces whenever they fail.
 //
@@ -39,6 +43,7 @@ type feed struct {
 	handle   jetstream.Stream
 	view     view
 	consumer string
+	maxBatch int    // that the server allows
 	number   uint64 // of its latest delivery
 }
 
@@ -47,7 +52,7 @@ type view struct {
 	at          time.Time // before the request
 	first, last uint64
 	removed     uint64 // sequences up to last without a message
-	compacts    bool   // see [onlyCompacts]
+	retention   retention
 }
 
 // A lag has the values of a reader's gauges.
@@ -105,8 +110,9 @@ func (f *feed) run(ctx context.Context) error {
 	}
 }
 
-// consume reads through one consumer until that fails. It calls onAnswer whenever the consumer has answered.
-func (f *feed) consume(ctx context.Context, onAnswer func()) error {
+// consume reads through one consumer until that fails. It calls onProgress whenever the consumer has moved on, or has
+// answered while no message waits.
+func (f *feed) consume(ctx context.Context, onProgress func()) error {
 	return f.stream.server.with(ctx, f.site, func(c *conn) error {
 		if err := f.subscribe(ctx, c); err != nil {
 			return err
@@ -116,14 +122,23 @@ func (f *feed) consume(ctx context.Context, onAnswer func()) error {
 		if err != nil {
 			return err
 		}
+		var stalled time.Duration
 		for {
+			began, from := time.Now(), f.sieve.scanned
 			deliveries, err := f.gather(ctx, p)
 			if err != nil {
 				return err
 			}
-			onAnswer()
 			b, lost := f.sieve.sift(deliveries, f.view)
 			b.opening = f.opening
+			stalled += time.Since(began)
+			switch {
+			case f.sieve.scanned > from || !f.sieve.isWaitedFor(f.view):
+				stalled = 0
+				onProgress()
+			case stalled > answerTime:
+				lost = cmp.Or(lost, errStalled)
+			}
 			if !p.isOpen() {
 				f.sieve.isBeginning = false
 				_ = p.request(f.pullMessages()) // the server works while the reader does; gather finds a failure
@@ -135,7 +150,7 @@ func (f *feed) consume(ctx context.Context, onAnswer func()) error {
 	})
 }
 
-func (f *feed) pullMessages() int { return min(maxPull, f.maxBytes/messageOverhead) }
+func (f *feed) pullMessages() int { return min(maxPull, f.maxBatch, f.maxBytes/messageOverhead) }
 
 // subscribe checks the stream, and creates a consumer at the feed's position.
 func (f *feed) subscribe(ctx context.Context, c *conn) error {
@@ -150,7 +165,7 @@ func (f *feed) subscribe(ctx context.Context, c *conn) error {
 	if err != nil {
 		return err
 	}
-	f.consumer = consumer.Name
+	f.consumer, f.maxBatch = consumer.Name, cmp.Or(consumer.Config.MaxRequestBatch, maxPull)
 	return f.look(ctx) // the consumer could belong to a stream that has just been made again
 }
 
@@ -174,7 +189,10 @@ func (f *feed) look(ctx context.Context) error {
 	f.handle, f.sieve.at.created = handle, info.Created.UnixNano()
 	f.view = view{
 		at: began, first: firstOf(info), last: info.State.LastSeq, removed: info.State.LastSeq - info.State.Msgs,
-		compacts: onlyCompacts(&info.Config),
+		retention: retentionOf(info, f.conn.nc.MaxPayload(), began),
+	}
+	if f.view.last < f.sieve.scanned {
+		f.sieve.emptyAt = f.view.retention.now
 	}
 	if f.opening.at.IsZero() {
 		f.opening = f.view

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
@@ -42,6 +43,14 @@ type position struct {
 	lastTime int64  // of that message
 	round    uint32 // the latest of a table; see [tableReader]
 	filters  string // with which it was reached, between spaces
+}
+
+// time returns when the latest message that was read was stored, or the zero time.
+func (p position) time() time.Time {
+	if p.last == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, p.lastTime)
 }
 
 func (p position) encode() []byte {

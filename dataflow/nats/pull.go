@@ -22,7 +22,7 @@ const (
 // errLostConsumer says that messages of a consumer are missing, or that the server no longer has it.
 var errLostConsumer = errors.New("the consumer does not answer, or has lost its place")
 
-// A puller asks a consumer for messages, one request at a time.
+// A puller asks the consumer of a [feed] for messages, one request at a time.
 //
 // The client's own iterators do not serve: they hide the heartbeats, which tell how far a consumer has passed other
 // subjects, and they replace a lost consumer without a look at the stream.
@@ -34,7 +34,6 @@ type puller struct {
 	arrivals chan *nats.Msg
 	silence  *time.Timer
 	maxBytes int
-	expires  time.Duration
 
 	requests        int
 	reply           string // of the open request, or empty
@@ -49,15 +48,15 @@ type delivery struct {
 	sequence uint64 // in the stream; of a heartbeat, the last that the consumer has passed
 	number   uint64 // among the consumer's deliveries; of a heartbeat, that of the last
 	time     int64  // when the stream stored it, in Unix nanoseconds
-	isRepeat bool
-	isOld    bool // a table has had it before; see [tableReader]
+	returns  int    // earlier deliveries
+	isOld    bool   // a table has had it before; see [tableReader]
 }
 
 func newPuller(c *conn, stream, consumer string, maxBytes int) (p *puller, err error) {
 	p = &puller{
 		conn: c, subject: c.pullSubject(stream, consumer), inbox: c.nc.NewInbox(),
 		arrivals: make(chan *nats.Msg, maxPull+64), silence: time.NewTimer(answerTime),
-		maxBytes: maxBytes, expires: pullTime,
+		maxBytes: maxBytes,
 	}
 	p.sub, err = c.nc.ChanSubscribe(p.inbox+".*", p.arrivals)
 	return p, explain(err)
@@ -81,7 +80,7 @@ func (p *puller) request(messages int) error {
 	}
 	p.isEmpty, p.isStuck = true, false
 	body := fmt.Appendf(nil, `{"batch":%d,"max_bytes":%d,"expires":%d,"idle_heartbeat":%d}`,
-		p.messages, p.bytes, p.expires, p.expires/heartbeats)
+		p.messages, p.bytes, pullTime, pullTime/heartbeats)
 	return explain(p.conn.nc.PublishRequest(p.subject, p.reply, body))
 }
 
@@ -99,10 +98,11 @@ func (p *puller) receive(ctx context.Context, to []delivery, limit int) ([]deliv
 			}
 			continue
 		}
-		d, ok := parseDelivery(m)
-		if !ok {
-			return to, fmt.Errorf("a message has the reply subject %q, which is not one of JetStream", m.Reply)
+		d, err := parseReply(m.Reply)
+		if err != nil {
+			return to, err
 		}
+		d.Msg = m
 		to = append(to, d)
 		p.messages, p.bytes, p.isEmpty = p.messages-1, p.bytes-m.Size(), false
 		if p.messages == 0 || p.bytes == 0 {
@@ -148,8 +148,10 @@ func (p *puller) handleStatus(m *nats.Msg, to []delivery) ([]delivery, error) {
 	case status == "404", status == "408":
 	case status == "409" && strings.EqualFold(description, "Message Size Exceeds MaxBytes"): // it has no other code
 		p.isStuck = p.isEmpty
-	case status == "503":
-		return to, errLostConsumer
+	case status == "409" && strings.EqualFold(description, "Batch Completed"):
+		return to, nil // it may overtake the last messages, whose number ends the request
+	case status == "409", status == "503": // the consumer is deleted, or its server has stopped or no longer leads
+		return to, fmt.Errorf("%w: %s", errLostConsumer, cmp.Or(description, "no responders"))
 	default:
 		return to, fmt.Errorf("the server ends a request for messages with %s %s", status, description)
 	}
@@ -157,15 +159,15 @@ func (p *puller) handleStatus(m *nats.Msg, to []delivery) ([]delivery, error) {
 	return to, nil
 }
 
-// parseDelivery reads the reply subject of a message, without the allocations of the client's parser:
+// parseReply reads the reply subject of a message, without the allocations of the client's parser:
 //
 //	$JS.ACK.[domain.account.]stream.consumer.deliveries.sequence.number.time.pending[.more]
-func parseDelivery(m *nats.Msg) (d delivery, ok bool) {
+func parseReply(reply string) (delivery, error) {
 	skip := 4
-	if strings.Count(m.Reply, ".") > 8 {
+	if strings.Count(reply, ".") > 8 {
 		skip = 6
 	}
-	rest := m.Reply
+	rest := reply
 	for range skip {
 		_, rest, _ = strings.Cut(rest, ".")
 	}
@@ -175,9 +177,8 @@ func parseDelivery(m *nats.Msg) (d delivery, ok bool) {
 		var err error
 		token, rest, _ = strings.Cut(rest, ".")
 		if fields[i], err = strconv.ParseUint(token, 10, 64); err != nil {
-			return d, false
+			return delivery{}, fmt.Errorf("a message has the reply subject %q, which is not one of JetStream", reply)
 		}
 	}
-	d = delivery{Msg: m, isRepeat: fields[0] > 1, sequence: fields[1], number: fields[2], time: int64(fields[3])}
-	return d, true
+	return delivery{returns: int(fields[0]) - 1, sequence: fields[1], number: fields[2], time: int64(fields[3])}, nil
 }

@@ -31,7 +31,8 @@ func ReadJSON[T any](
 }
 
 // Read adds a source that reads the messages of a stream in order, each exactly once. A message that cannot be decoded
-// goes to the policy of [dataflow.OnError].
+// goes to the policy of [dataflow.OnError]. The server's notices of removal, which have no body, are skipped and
+// counted as "removals".
 //
 // The stream must have the retention "limits"; for others see [Server.Consumer]. If subjects are added between two
 // runs, the flow warns that it lacks their earlier messages.
@@ -63,6 +64,10 @@ type messageReader[T any] struct {
 
 func (r messageReader[T]) Read(ctx context.Context, in *operator.Intake[Message[T]]) error {
 	return r.read(ctx, in, func(d *delivery) error {
+		if isRemoval(d.Header, d.Data) {
+			r.site.Count("removals", 1)
+			return nil
+		}
 		m := &in.Slots(1)[0]
 		*m = Message[T]{Subject: d.Subject, Sequence: d.sequence, Time: time.Unix(0, d.time).UTC(), Header: d.Header}
 		if err := r.format.Decode(d.Data, &m.Body); err != nil {

@@ -283,7 +283,8 @@ func TestRemovedFromTheMiddle(t *testing.T) {
 	f.publish("b", 9, 10)
 	must(t, f.stream.DeleteMsg(t.Context(), 10))
 	b.read(f.in()).wantOutput([]int{2, 3, 7, 8, 9})
-	b.wantCount("removed", 4)
+	b.wantCount("replaced", 4)
+	b.wantCount("removed", 0)
 }
 
 func TestMadeAgain(t *testing.T) {
@@ -365,7 +366,9 @@ func TestLostConsumerOfSlowFlow(t *testing.T) {
 
 // NATS 2.9 gives a stream another time of creation when it is updated between two restarts.
 func TestRestarts(t *testing.T) {
-	f, server := own(t)
+	long.Only(t)
+	server := broker.Start(t, broker.OldestNATS)
+	f := fixtureAt(t, server.Address)
 	f.plain().publish("a", 1, 5)
 	b := newBench(t).read(f.in())
 	for last := 5; last < 15; last += 5 {
@@ -480,4 +483,20 @@ func TestMemoryWithBacklog(t *testing.T) {
 	if peak > bound {
 		t.Error("the reader exceeds its bound")
 	}
+}
+
+// A paused consumer sends heartbeats, but no messages.
+func TestStalledConsumer(t *testing.T) {
+	long.Only(t)
+	f := shared(t).plain()
+	f.publish("a", 1, 5)
+	b := newBench(t).read(f.in())
+	b.wantOutput(span(1, 5))
+	for name := range f.stream.ConsumerNames(t.Context()).Name() {
+		_, _ = f.stream.PauseConsumer(t.Context(), name, time.Now().Add(time.Hour)) // the start's trial may be gone
+	}
+	f.publish("a", 6, 9)
+	b.wantWait("messages wait, but the server delivers none")
+	b.wantOutput(span(1, 9))
+	b.until(func() (bool, any) { return len(b.job.Stats().Waits) == 0, nil })
 }

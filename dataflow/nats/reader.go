@@ -140,8 +140,11 @@ func (r *reader) await(ctx context.Context, in intake) error {
 		r.site.Log.Warn("skipped messages that have expired", "sequences", n, "first", r.batch.view.first)
 	}
 	if n := r.batch.removed; n > 0 {
-		r.site.LeaveOut("removed", int64(n), "messages were deleted or replaced before the flow read them; "+
-			"if it needs them all, raise the stream's limit for each subject")
+		r.site.LeaveOut("removed", int64(n), "messages were deleted before the flow read them; "+
+			"if it needs them all, keep them longer")
+	}
+	if n := r.batch.replaced; n > 0 {
+		r.site.Count("replaced", int64(n))
 	}
 	return nil
 }

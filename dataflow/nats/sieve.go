@@ -1,6 +1,9 @@
 package nats
 
-import "fmt"
+import (
+	"fmt"
+	"time"
+)
 
 // A sieve decides what the deliveries of a feed's consumers and the gaps between them mean. It has no clock or I/O.
 type sieve struct {
@@ -18,6 +21,8 @@ type sieve struct {
 	at position
 	// scanned is the next sequence to expect. It is below at.next only while a table is read again.
 	scanned uint64
+	// emptyAt is the server's latest time at which the stream had nothing from scanned on, or zero.
+	emptyAt time.Time
 }
 
 // A batch is what a feed hands to its reader.
@@ -31,6 +36,7 @@ type batch struct {
 	opening view // the feed's first, from before any of its messages
 	// The numbers of unread sequences that were removed from the start of the stream, and from its middle.
 	expired, removed uint64
+	replaced         uint64 // unread sequences that a limit for each subject explains
 }
 
 // resumeAt returns the sequence at which a new consumer starts. That is the last message that was read, if any: a
@@ -119,16 +125,34 @@ func (s *sieve) pass(end uint64, b *batch) error {
 		from = max(from, s.origin.End+1)
 	}
 	if !s.stream.isBucket {
-		if first := min(b.view.first, end); from < first && !b.view.compacts {
+		if first := min(b.view.first, end); from < first && !b.view.retention.explains(from, s.unreadSince()) {
 			if !s.skipsExpired && from != s.excused {
 				return s.stream.errExpired(from, first-1)
 			}
 			b.expired, from = b.expired+first-from, first
 		}
-		if from = max(from, s.origin.End+1); from < end && len(s.stream.filters) == 0 {
+		from = max(from, s.origin.End+1)
+		switch {
+		case from >= end, len(s.stream.filters) > 0, b.view.retention.isFiltered:
+		case b.view.retention.replaces:
+			b.replaced += end - from
+		default:
 			b.removed += end - from
 		}
 	}
 	s.scanned, s.at.next = end, max(s.at.next, end)
 	return nil
+}
+
+// unreadSince returns a time before which no unread message was stored, or the zero time.
+func (s *sieve) unreadSince() time.Time {
+	if read := s.at.time(); read.After(s.emptyAt) {
+		return read
+	}
+	return s.emptyAt
+}
+
+// isWaitedFor reports whether a view has messages that the sieve has yet to pass.
+func (s *sieve) isWaitedFor(v view) bool {
+	return max(s.scanned, v.first) <= v.last && !(s.isBounded && s.scanned > s.origin.End)
 }

@@ -32,7 +32,9 @@ func TestGaps(t *testing.T) {
 		"expired after the excuse": {
 			sieve: sieve{excused: 10}, view: view{first: 15}, sequences: []int{10, 15}, want: "1 read, next 11, lost",
 		},
-		"replaced": {view: view{first: 25, compacts: true}, sequences: []int{25}, want: "1 read, next 26, 4 removed"},
+		"replaced": {
+			view: view{first: 25, retention: retention{replaces: true}}, sequences: []int{25}, want: "1 read, next 26",
+		},
 		"the start of a full stream": {
 			sieve: sieve{stream: filtered, isBeginning: true}, view: view{first: 18}, sequences: []int{12, 16},
 			want: "2 read, next 17",

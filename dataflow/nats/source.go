@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -215,7 +216,8 @@ func (s *source) checkResume(
 		return err
 	}
 	info := handle.CachedInfo()
-	mayBeGone := s.skipsExpired || s.stream.isBucket || onlyCompacts(&info.Config) || o.isBeginning(at)
+	isExplained := retentionOf(info, c.nc.MaxPayload(), time.Now()).explains(at.next, at.time())
+	mayBeGone := s.skipsExpired || s.stream.isBucket || isExplained || o.isBeginning(at)
 	if first := firstOf(info); at.next < first && !mayBeGone && (!s.isBounded || at.next <= o.End) {
 		return site.Consent.Require(operator.Consent{Gaps: true}, site.Restored,
 			s.stream.describeExpired(at.next, first-1),
@@ -253,7 +255,8 @@ func (s *source) CheckRewind(ctx context.Context, positions []operator.Committed
 				return err
 			}
 			start := max(now.Start, firstOf(info))
-			if start > o.Start && !(now.IsEarliest && onlyCompacts(&info.Config)) {
+			isExplained := retentionOf(info, c.nc.MaxPayload(), time.Now()).explains(o.Start, time.Time{})
+			if start > o.Start && !(now.IsEarliest && isExplained) {
 				return operator.Permanent(fmt.Errorf("the flow has read it from sequence %d, and would now begin at %d",
 					o.Start, start))
 			}

@@ -107,13 +107,6 @@ func storageWarnings(c *jetstream.StreamConfig) []operator.Trouble {
 	return nil
 }
 
-// onlyCompacts reports whether a stream has a limit for each subject and no other. It then begins at the oldest message
-// that no newer one has replaced, which says nothing about retention.
-func onlyCompacts(c *jetstream.StreamConfig) bool {
-	hasRoom := c.MaxMsgs <= 0 && c.MaxBytes <= 0 || c.Discard == jetstream.DiscardNew
-	return c.MaxMsgsPerSubject > 0 && c.MaxAge == 0 && hasRoom
-}
-
 // firstOf returns the lowest sequence that a stream has or will have.
 func firstOf(info *jetstream.StreamInfo) uint64 {
 	if info.State.Msgs == 0 {

@@ -6,8 +6,6 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/nats-io/nats.go/jetstream"
-
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/internal/changes"
@@ -125,9 +123,5 @@ type entry struct {
 // entryOf returns the change of a message with the subject $KV.BUCKET.KEY.
 func entryOf(d *delivery) entry {
 	_, key, _ := strings.Cut(strings.TrimPrefix(d.Subject, "$KV."), ".")
-	operation := d.Header.Get("KV-Operation")
-	return entry{
-		key: key, value: d.Data, time: d.time,
-		isDeleted: operation == "DEL" || operation == "PURGE" || d.Header.Get(jetstream.MarkerReasonHeader) != "",
-	}
+	return entry{key: key, value: d.Data, time: d.time, isDeleted: marksRemoval(d.Header)}
 }
