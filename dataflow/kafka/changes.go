@@ -143,6 +143,9 @@ func (c *changeReader) read(r Record, key any) (change rowChange, err error) {
 			"on, give the step another name and start once with -drop-state and kafka.From a later time")
 	}
 
+	if r.Key == nil && isTombstone {
+		return change, ErrTombstone
+	}
 	if r.Key == nil {
 		return change, errors.New("the record has no key: the table needs a primary key, or message.key.columns")
 	}

@@ -12,11 +12,12 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/internal/connect"
 )
 
-// errTombstone is the error for a value that deletes its key.
-var errTombstone = errors.New("the record is a tombstone; read it with kafka.ReadFunc")
+// ErrTombstone is the error of a function that decodes records, for a notice of removal that it has no use for. The
+// source skips the record, and adds it to the step's counter "removals".
+var ErrTombstone = errors.New("the record is a tombstone")
 
 // decodeWith returns a function that decodes keys or values with a format. For [format.JSON] it first removes what
-// Kafka Connect and the clients of schema registries put around JSON. It returns errTombstone for nil, and for an
+// Kafka Connect and the clients of schema registries put around JSON. It returns ErrTombstone for nil, and for an
 // envelope without a payload.
 func decodeWith[T any](f format.Format[T]) func([]byte, *T) error {
 	var unwrap func([]byte) ([]byte, error)
@@ -25,7 +26,7 @@ func decodeWith[T any](f format.Format[T]) func([]byte, *T) error {
 	}
 	return func(data []byte, to *T) (err error) {
 		if data == nil {
-			return errTombstone
+			return ErrTombstone
 		}
 		if unwrap != nil {
 			if data, err = unwrap(data); err != nil {
@@ -53,7 +54,7 @@ func jsonUnwrapper(t reflect.Type) func([]byte) ([]byte, error) {
 		}
 		payload, convert, ok := envelopes.Unwrap(data)
 		if ok && connect.IsNull(payload) {
-			return nil, errTombstone
+			return nil, ErrTombstone
 		}
 		return convert.Apply(payload)
 	}

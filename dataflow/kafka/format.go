@@ -6,7 +6,8 @@ import (
 )
 
 // ReadFormat reads a topic whose values have a format, such as [format.CSV]. dataflow.OnError
-// handles tombstones and values that are not records.
+// handles values that are not records. Tombstones are skipped, and counted as "removals". With
+// [format.Text], a record is the whole value. For times, keys and headers, use [ReadFunc].
 //
 // With [format.JSON], a value may begin with the ID of a schema in a registry, which is ignored. It
 // may also be in the envelope of Kafka Connect, with "schema" and "payload". The record is then

@@ -53,7 +53,7 @@ func TestFormats(t *testing.T) {
 	})
 	for topic, want := range map[string][]string{
 		out: {`{"Shop":"Lund","Cents":1250}`, `{"Shop":"Lyon, Gare","Cents":1}`},
-		bad: {"1 columns, want 2", "the record is a tombstone; read it with kafka.ReadFunc"},
+		bad: {"1 columns, want 2"},
 	} {
 		if got, err := visible(t, c, topic); err != nil || !slices.Equal(got, want) {
 			t.Errorf("topic %s has %q, %v, want %q", topic, got, err, want)

@@ -81,7 +81,7 @@ func (f formats) check(g *dataflow.Graph, step string, check func(format.Checker
 
 // keyError names the key in the error of its format.
 func keyError(err error) error {
-	if err == errTombstone {
+	if err == ErrTombstone {
 		return errors.New("the record has no key")
 	}
 	return fmt.Errorf("key: %w", err)
@@ -117,7 +117,7 @@ func textKeys(values any, isJSON bool) func([]byte) (string, error) {
 		key, _, isWrapped := envelopes.Unwrap(key)
 		switch {
 		case key == nil, isWrapped && connect.IsNull(key):
-			return "", errTombstone
+			return "", ErrTombstone
 		case isWrapped && key[0] == '"':
 			err = json.Unmarshal(key, &text)
 			return text, err

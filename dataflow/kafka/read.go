@@ -22,7 +22,7 @@ func asIs(r Record, to *Record) error {
 }
 
 // ReadJSON reads a topic whose values are JSON, see [format.JSON]. dataflow.OnError handles
-// tombstones and values that are not records.
+// values that are not records. Tombstones are skipped, and counted as "removals".
 //
 // It unwraps Kafka Connect's envelope of schema and payload. To get the envelope itself, read into
 // a map, or a struct with a field Payload.
@@ -35,6 +35,9 @@ func ReadJSON[T any](
 // ReadFunc reads a topic with a function that decodes a record. Several goroutines call the
 // function, each for one partition. dataflow.OnError handles records for which it returns an error,
 // unless the error is marked with operator.Permanent or operator.Unavailable.
+//
+// A tombstone for which it returns an error is skipped instead, and counted as "removals". A table
+// does that only if the tombstone has no key, or for [ErrTombstone].
 func ReadFunc[T any](
 	g *dataflow.Graph, name string, from Topic, decode func(r Record, to *T) error,
 	opts ...dataflow.ReadOption[T],

@@ -43,7 +43,7 @@ func (r *reader[T]) Read(ctx context.Context, in *operator.Intake[T]) error {
 		records = r.feed.peek(in.Room())
 	}
 
-	taken := 0
+	taken, removals := 0, int64(0)
 	var none T
 	for _, record := range records {
 		if r.partition.endsBy(record.Offset) {
@@ -64,6 +64,8 @@ func (r *reader[T]) Read(ctx context.Context, in *operator.Intake[T]) error {
 		switch err := r.decode(from, to); {
 		case err == nil:
 			in.TakeAt(eventTime(from.Time))
+		case concernsRecord(ctx, err) && isRemoval(from, err, r.source.fixedPartitions):
+			removals++
 		case concernsRecord(ctx, err):
 			in.Refuse(err)
 		default:
@@ -71,6 +73,9 @@ func (r *reader[T]) Read(ctx context.Context, in *operator.Intake[T]) error {
 		}
 	}
 
+	if removals > 0 {
+		r.feed.consumer.site.count("removals", removals)
+	}
 	if in.Len() > 0 && r.source.Grows() {
 		in.Arrived(drawTimestamp(records[:taken]))
 	}
@@ -80,6 +85,12 @@ func (r *reader[T]) Read(ctx context.Context, in *operator.Intake[T]) error {
 		return io.EOF
 	}
 	return nil
+}
+
+// isRemoval reports whether a record that could not be decoded is a notice of removal to skip. A table must not skip a
+// tombstone whose key it cannot read, because the row would stay.
+func isRemoval(r Record, err error, isTable bool) bool {
+	return errors.Is(err, ErrTombstone) || r.Value == nil && (r.Key == nil || !isTable)
 }
 
 // drawTimestamp returns the timestamp of a random record with content, of which there must be one.

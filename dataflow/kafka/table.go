@@ -24,8 +24,8 @@ type Change[K comparable, V any] struct {
 }
 
 // ReadTable reads a compacted topic as a table. A row is the newest JSON value of its key. A
-// tombstone deletes the row. Keys are JSON, or text if K is a string. Both may be in the envelope of
-// Kafka Connect; see [ReadFormat].
+// tombstone deletes the row, or is counted as "removals" if it has no key. Keys are JSON, or text if
+// K is a string. Both may be in the envelope of Kafka Connect; see [ReadFormat].
 //
 // The number of partitions must not change, because only the records of one partition are in order.
 // If a partition is added, the flow stops with an error. The step that stores the rows has the name
@@ -57,11 +57,14 @@ func ReadTableWithKeys[K comparable, V any](
 func rowDecoder[K comparable, V any](key func([]byte, *K) error, f format.Format[V]) func(Record, *Change[K, V]) error {
 	value := decodeWith(f)
 	return func(r Record, to *Change[K, V]) error {
+		if r.Key == nil && value(r.Value, new(V)) == ErrTombstone {
+			return ErrTombstone
+		}
 		if err := key(r.Key, &to.Key); err != nil {
 			return keyError(err)
 		}
 		err := value(r.Value, &to.Row)
-		if to.Deleted = err == errTombstone; to.Deleted {
+		if to.Deleted = err == ErrTombstone; to.Deleted {
 			return nil
 		}
 		return err
