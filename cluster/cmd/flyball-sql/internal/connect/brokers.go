@@ -22,7 +22,7 @@ func rabbitServer(o *connector.Options) rabbitmq.Server {
 
 func (rabbitQueues) Read(g *dataflow.Graph, t *connector.Table) (connector.Source, error) {
 	o := t.Options
-	return readQueue(g, t, rabbitServer(o).Queue(cmp.Or(o.Text("queue"), t.Name)))
+	return readQueue(g, t, rabbitServer(o).Queue(cmp.Or(o.Text("queue"), t.Name)), false)
 }
 
 func (rabbitQueues) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataflow.Option) error {
@@ -42,7 +42,7 @@ func mqttServer(o *connector.Options) mqtt.Server {
 func (mqttTopics) Read(g *dataflow.Graph, t *connector.Table) (connector.Source, error) {
 	o := t.Options
 	from := mqttServer(o).Topics(filtersOf(cmp.Or(o.Text("topic"), t.Name))...)
-	return readQueue(g, t, from.Unsubscribe(filtersOf(o.Text("unsubscribe"))...))
+	return readQueue(g, t, from.Unsubscribe(filtersOf(o.Text("unsubscribe"))...), true)
 }
 
 // share gives a query its own session, which gets copies of the messages. A shared subscription would divide them
@@ -59,7 +59,11 @@ func (mqttTopics) share(t *connector.Table) ([]string, error) {
 
 func (mqttTopics) Append(rows dataflow.Stream[row], t *connector.Table, opts ...dataflow.Option) error {
 	o := t.Options
-	return writeQueue(rows, t, mqttServer(o).Topic(cmp.Or(o.Text("topic"), t.Name)), opts)
+	to := mqttServer(o).Topic(cmp.Or(o.Text("topic"), t.Name))
+	if o.Bool("retain", false) {
+		to = to.Retain()
+	}
+	return writeQueue(rows, t, to, opts)
 }
 
 // filtersOf splits a list only at commas, because topics of MQTT may have spaces.
@@ -88,7 +92,7 @@ func (redisStreams) Read(g *dataflow.Graph, t *connector.Table) (connector.Sourc
 	if group := t.Options.Text("group"); group != "" {
 		from = from.Group(group)
 	}
-	return readQueue(g, t, from)
+	return readQueue(g, t, from, false)
 }
 
 // share gives a query its own consumer group.

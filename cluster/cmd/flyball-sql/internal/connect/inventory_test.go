@@ -74,7 +74,9 @@ func TestOptionsAreDocumented(t *testing.T) {
 	for connector, names := range acceptedOptions(p) {
 		text := section(p, connector) + section(p, "Formats")
 		if slices.Contains([]string{"nats", "rabbitmq", "mqtt", "redis"}, connector) {
-			text += section(p, "Queues")
+			text += section(p, "Queues") + section(p, "Messages")
+		} else if connector == "kafka" {
+			text += section(p, "Messages")
 		}
 		for _, name := range names {
 			if !slices.Contains(common, name) && !strings.Contains(text, "`"+name+"`") {

@@ -19,7 +19,7 @@ type topic struct {
 	kafka.Topic
 	table    *connector.Table
 	format   string
-	encoding string // of values: "json", "avro" or "protobuf"
+	encoding string // of values: "json", "avro", "protobuf" or "raw"
 	registry registry.Server
 	parts    []any
 }
@@ -34,11 +34,11 @@ func topicOf(t *connector.Table) *topic {
 	o.Required("brokers", "localhost:9092")
 	k := &topic{
 		Topic: connectionOf[kafka.Cluster](o).Topic(cmp.Or(o.Text("topic"), t.Name)), table: t,
-		format: o.OneOf("format", "json", "avro", "protobuf", "debezium"), encoding: "json",
+		format: o.OneOf("format", "json", "avro", "protobuf", "debezium", "raw"), encoding: "json",
 		registry: connectionOf[registry.Server](o),
 	}
 	switch {
-	case k.format == "avro", k.format == "protobuf":
+	case k.format == "avro", k.format == "protobuf", k.format == "raw":
 		k.encoding = k.format
 	case k.format != "json" && len(k.registry.URL) > 0:
 		k.encoding = "avro"
@@ -47,7 +47,11 @@ func topicOf(t *connector.Table) *topic {
 }
 
 func (k *topic) keyEncoding() string {
-	return cmp.Or(k.table.Options.OneOf("key_format", "json", "avro", "protobuf", "text"), k.encoding)
+	fallback := k.encoding
+	if fallback == "raw" {
+		fallback = "text"
+	}
+	return cmp.Or(k.table.Options.OneOf("key_format", "json", "avro", "protobuf", "text"), fallback)
 }
 
 // subject returns the subject of the topic's "key" or "value".

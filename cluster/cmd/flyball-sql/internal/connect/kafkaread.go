@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/kafka"
@@ -15,21 +16,44 @@ import (
 )
 
 func (topics) Read(g *dataflow.Graph, t *connector.Table) (s connector.Source, err error) {
-	switch k := topicOf(t); {
+	k, layout := topicOf(t), sourceLayout(t, rowformat.KeyPart)
+	switch {
 	case t.Options.Err() != nil:
 	case len(t.Key) > 0 || k.format == "debezium":
 		opts := append(rowformat.ChangeOptions(t), kafka.FixedPartitions[rowformat.Change]())
-		s = rowformat.Store(readTopic(g, k, k.changeDecoder(), opts), t)
+		s = rowformat.Store(readTopic(g, k, k.changeDecoder(layout), opts), t)
 	default:
-		decode := k.rowDecoder()
-		s.Rows = new(readTopic(g, k, func(r kafka.Record, to *row) (err error) {
-			if *to, err = decode(r.Value); *to == "" && err == nil {
-				return errors.New("the record is a tombstone; to let it delete a row, declare a PRIMARY KEY")
+		decode := k.rowDecoder(layout)
+		s.Rows = new(readTopic(g, k, func(r kafka.Record, to *row) error {
+			payload, err := decode(r.Value)
+			if err != nil {
+				return err
+			} else if payload == "" {
+				return kafka.ErrTombstone
 			}
+			*to, err = layout.Fill(payload, recordMetadata(layout, r))
 			return err
 		}, readOptions(t)))
 	}
 	return s, t.Options.Err()
+}
+
+// recordMetadata returns the parts of a record that have columns. The last value of a repeated header counts.
+func recordMetadata(l rowformat.Layout, r kafka.Record) rowformat.Metadata {
+	parts := rowformat.Metadata{Topic: r.Topic, Time: r.Time, Key: r.Key}
+	if r.Time.IsZero() {
+		parts.Time = time.Now()
+	}
+	if l.Has(rowformat.IDPart) {
+		parts.ID = fmt.Sprintf("%d-%d", r.Partition, r.Offset)
+	}
+	if l.Has(rowformat.HeadersPart) {
+		parts.Header = map[string]string{}
+		for _, h := range r.Headers {
+			parts.Header[h.Name] = string(h.Value)
+		}
+	}
+	return parts
 }
 
 // share leaves out the consumer group, which would get the query's positions.
@@ -111,10 +135,24 @@ func cutSchemaID(data []byte, to *json.RawMessage) error {
 }
 
 // rowDecoder returns the decoder of values that are rows. It returns "" for a tombstone.
-func (k *topic) rowDecoder() func([]byte) (row, error) {
-	objects := rowformat.NewJSON(k.table)
+func (k *topic) rowDecoder(l rowformat.Layout) func([]byte) (row, error) {
+	if k.encoding == "raw" {
+		decode := l.RawDecoder(l.Payload())
+		return func(value []byte) (row, error) {
+			if value == nil {
+				return "", nil
+			}
+			return decode(value)
+		}
+	}
+	objects := rowformat.NewJSON(l.Payload())
 	k.parts = append(k.parts, objects)
 	switch k.encoding {
+	case "json":
+		return viaJSON(k, "value", k.encoding, func(value []byte) (row, error) {
+			r, err := objects.DecodeMessage(value)
+			return r, rowformat.SuggestRaw(value, err)
+		})
 	case "protobuf":
 		objects.ExpectProtobuf()
 	case "avro":
@@ -123,8 +161,12 @@ func (k *topic) rowDecoder() func([]byte) (row, error) {
 	return viaJSON(k, "value", k.encoding, objects.DecodeMessage)
 }
 
-func (k *topic) keyDecoder() func([]byte) (row, error) {
-	key := rowformat.KeyTable(k.table)
+// keyDecoder returns the decoder of the columns of the key that are in the payload of other records.
+func (k *topic) keyDecoder(l rowformat.Layout) func([]byte) (row, error) {
+	key := rowformat.KeyTable(l.Payload())
+	if len(key.Columns) == 0 {
+		return func([]byte) (row, error) { return "", nil }
+	}
 	if k.keyEncoding() == "text" {
 		return func(data []byte) (row, error) { return rowformat.ParseKey(key, string(data)) }
 	}
@@ -146,35 +188,50 @@ func (k *topic) keyDecoder() func([]byte) (row, error) {
 }
 
 // changeDecoder returns the decoder for a table with a key. Only deletions need the key of their record.
-func (k *topic) changeDecoder() func(kafka.Record, *rowformat.Change) error {
+func (k *topic) changeDecoder(l rowformat.Layout) func(kafka.Record, *rowformat.Change) error {
 	var decode func([]byte) (rowformat.Change, error)
 	if k.format == "debezium" {
-		events := rowformat.NewDebezium(k.table)
+		payload := l.Payload()
+		if len(payload.Key) < len(k.table.Key) {
+			k.table.Options.Fail("format", "the events of Debezium have the whole PRIMARY KEY; remove from it the "+
+				"columns that other options name")
+		}
+		events := rowformat.NewDebezium(payload)
 		decode = viaJSON(k, "value", k.encoding, events.Decode)
 		k.parts = append(k.parts, events)
 	} else {
-		decodeRow := k.rowDecoder()
+		decodeRow := k.rowDecoder(l)
 		decode = func(data []byte) (c rowformat.Change, err error) {
-			if c.Row, err = decodeRow(data); c.Row != "" {
-				c.Key = k.table.KeyOf(c.Row)
-			}
+			c.Row, err = decodeRow(data)
 			return c, err
 		}
 	}
-	decodeKey := k.keyDecoder()
+	decodeKey := k.keyDecoder(l)
 	return func(r kafka.Record, c *rowformat.Change) (err error) {
-		*c, err = decode(r.Value)
+		if *c, err = decode(r.Value); err != nil {
+			return err
+		}
 		if c.Millis == 0 && !r.Time.IsZero() {
 			c.Millis = r.Time.UnixMilli()
 		}
-		if err != nil || c.Key != "" {
+		if c.Row != "" {
+			if c.Row, err = l.Fill(c.Row, recordMetadata(l, r)); err == nil && c.Key == "" {
+				c.Key = k.table.KeyOf(c.Row)
+			}
 			return err
-		} else if r.Key == nil {
+		}
+		switch {
+		case c.Key != "":
+			return nil
+		case r.Key == nil && (r.Value == nil || k.format != "debezium"):
+			return kafka.ErrTombstone
+		case r.Key == nil:
 			return errors.New("the record deletes a row, and has no key")
 		}
 		if c.Key, err = decodeKey(r.Key); err != nil {
 			return fmt.Errorf("key: %w; check the option key_format", err)
 		}
-		return nil
+		c.Key, err = l.KeyOf(c.Key, recordMetadata(l, r))
+		return err
 	}
 }

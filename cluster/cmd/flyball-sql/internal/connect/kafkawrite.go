@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow"
@@ -78,7 +79,7 @@ func writeTopic[T any](
 ) error {
 	t, o := k.table, k.table.Options
 	checkChanges(t, k.format)
-	encodeValue := k.encoder(t, "value", k.encoding)
+	encodeValue := k.valueEncoder(key)
 	var encodeKey func(row) ([]byte, error)
 	if len(key.Columns) > 0 {
 		key.Zone = time.UTC // a key must keep its bytes when the script's zone changes
@@ -124,6 +125,21 @@ func produceOptions(g *dataflow.Graph, t *connector.Table) (opts []kafka.WriteOp
 		opts = append(opts, kafka.AtLeastOnce())
 	}
 	return opts
+}
+
+// valueEncoder returns the encoder of values. In the format 'raw' they lack the columns of the key.
+func (k *topic) valueEncoder(key *connector.Table) func(row) ([]byte, error) {
+	if k.encoding != "raw" {
+		return k.encoder(k.table, "value", k.encoding)
+	}
+	var inKey []int
+	for i, c := range k.table.Columns {
+		if slices.ContainsFunc(key.Columns, func(other connector.Column) bool { return other.Name == c.Name }) {
+			inKey = append(inKey, i)
+		}
+	}
+	encode := rowformat.LayoutOf(k.table).RawEncoder(inKey...)
+	return func(r row) ([]byte, error) { return encode([]byte{}, r), nil } // nil would be a tombstone
 }
 
 // encoder returns the encoder of the topic's "key" or "value", which has the columns of t.

@@ -3,6 +3,7 @@ package connect
 import (
 	"cmp"
 	"strconv"
+	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/nats"
@@ -26,7 +27,7 @@ func (jetStreams) Read(g *dataflow.Graph, t *connector.Table) (connector.Source,
 	}
 	stream := cmp.Or(o.Text("stream"), t.Name)
 	if durable := o.Text("consumer"); durable != "" {
-		return readQueue(g, t, server.Consumer(stream, durable))
+		return readQueue(g, t, server.Consumer(stream, durable), false)
 	}
 	return readStream(g, t, server.Stream(stream, listOf(o.Text("subject"))...))
 }
@@ -42,9 +43,12 @@ func (jetStreams) share(t *connector.Table) ([]string, error) {
 func readStream(g *dataflow.Graph, t *connector.Table, from nats.Stream) (s connector.Source, err error) {
 	type message = nats.Message[row]
 	o := t.Options
-	o.OneOf("format", "json")
-	subject := rowformat.TextColumnOf(t, "topic_column")
-	opts := append(connector.ReadOptions(t, func(m message) row { return m.Body }), nats.From[message](firstMessage(t)))
+	layout := sourceLayout(t)
+	rows := messageRows[message]{t, layout, func(m message) (row, rowformat.Metadata) {
+		return m.Body, streamMetadata(layout, m)
+	}}
+	f := sourceFormat(layout, layout.Payload())
+	opts := append(connector.ReadOptions(t, rows.rowOf), nats.From[message](firstMessage(t)))
 	if !o.Bool("follow", true) {
 		opts = append(opts, nats.UntilEnd[message]())
 	}
@@ -52,11 +56,27 @@ func readStream(g *dataflow.Graph, t *connector.Table, from nats.Stream) (s conn
 		opts = append(opts, nats.SkipExpired[message]())
 	}
 	if o.Err() == nil {
-		f := messageFormat{decoder: rowformat.NewJSON(subject.Omit(t))}
-		messages := nats.Read(g, t.Step+"/messages", from, f, opts...)
-		s.Rows = new(dataflow.Map(messages, t.Step, func(m message) row { return subject.Set(m.Body, m.Subject) }))
+		s = rows.source(nats.Read(g, t.Step+"/messages", from, f, opts...), f)
 	}
 	return s, o.Err()
+}
+
+// streamMetadata returns the parts of a message that have columns. It joins the values of a repeated header.
+func streamMetadata(l rowformat.Layout, m nats.Message[row]) rowformat.Metadata {
+	parts := rowformat.Metadata{Topic: m.Subject, Time: m.Time}
+	if l.Has(rowformat.IDPart) {
+		parts.ID = strconv.FormatUint(m.Sequence, 10)
+		if ids := m.Header["Nats-Msg-Id"]; len(ids) > 0 {
+			parts.ID = cmp.Or(ids[0], parts.ID)
+		}
+	}
+	if l.Has(rowformat.HeadersPart) {
+		parts.Header = map[string]string{}
+		for name, values := range m.Header {
+			parts.Header[name] = strings.Join(values, ",")
+		}
+	}
+	return parts
 }
 
 func firstMessage(t *connector.Table) nats.Start {
@@ -80,8 +100,7 @@ func firstMessage(t *connector.Table) nats.Start {
 // readBucket adds a table whose primary key has the keys of a bucket, and whose other columns are in its values.
 func readBucket(g *dataflow.Graph, t *connector.Table, from nats.Bucket) (s connector.Source, err error) {
 	o := t.Options
-	o.OneOf("format", "json")
-	key, ok := rowformat.TextKey(t)
+	layout, ok := rowformat.BucketLayout(t)
 	if !ok {
 		o.Fail("bucket", "declare a PRIMARY KEY of one column of the type text, which gets the bucket's keys")
 	}
@@ -92,16 +111,17 @@ func readBucket(g *dataflow.Graph, t *connector.Table, from nats.Bucket) (s conn
 	if !o.Bool("follow", true) {
 		opts = append(opts, nats.UntilEnd[nats.Change[row]]())
 	}
+	f := sourceFormat(layout, layout.Payload())
 	if err := o.Err(); err != nil {
 		return s, err
 	}
 
-	f := messageFormat{decoder: rowformat.NewJSON(key.Omit(t))}
 	values := nats.ReadTable(g, t.Step+"/bucket", from, f, opts...)
 	changeOf := func(u dataflow.Update[string, row]) (c rowformat.Change) {
-		c.Key = t.KeyOf(key.Set(cmp.Or(u.After, u.Before), u.Key))
+		r, _ := layout.Fill(cmp.Or(u.After, u.Before), rowformat.Metadata{Topic: u.Key}) // every topic fits
+		c.Key = t.KeyOf(r)
 		if u.After != "" {
-			c.Row = key.Set(u.After, u.Key)
+			c.Row = r
 		}
 		return c
 	}
