@@ -49,7 +49,9 @@ func lessons(t *testing.T, servers bool) map[string][]markdown.Block {
 // TestPagesTeach checks that each concept has a picture, and each guide and recipe a program.
 func TestPagesTeach(t *testing.T) {
 	alone, withServers := lessons(t, false), lessons(t, true)
-	isProgram := func(b markdown.Block) bool { return strings.Contains(b.Text, "package main\n") }
+	isProgram := func(b markdown.Block) bool {
+		return strings.Contains(b.Text, "package main\n") || b.Language == "sql" && b.File != ""
+	}
 	for _, page := range pages(t) {
 		switch part, _, _ := strings.Cut(page, "/"); part {
 		case "concepts":

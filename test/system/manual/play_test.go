@@ -27,12 +27,13 @@ const marker = "\x1e"
 // prelude ends the script at a command that fails, unless the page says so. Status 137 comes from waiting for a process
 // that was killed. SIGTERM says that the test has died, and ends the script's process group.
 //
-// The workspace stands for go get and go mod tidy, which package install tests.
+// The workspace stands for go get, go mod tidy and the versions of go install, which package install tests.
 const prelude = `trap '[[ $? = 137 ]] || { echo "failed: $BASH_COMMAND"; exit 1; }' ERR
 trap 'kill -9 0' TERM
 go() {
 	case $* in
 	'get '*) shift; command go list "${@%@*}" >/dev/null ;;
+	'install '*@main) GOBIN=$PWD/bin command go install "${2%@*}" && PATH=$PWD/bin:$PATH ;;
 	'mod tidy') ;;
 	*) command go "$@" ;;
 	esac

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/flyball-stream/flyball/test/kit/broker"
 	"github.com/flyball-stream/flyball/test/kit/long"
 	"github.com/flyball-stream/flyball/test/kit/markdown"
 	"github.com/flyball-stream/flyball/test/kit/pgserver"
@@ -18,6 +19,7 @@ import (
 // The addresses of the servers in the manual's Compose files.
 const (
 	pageBroker   = "localhost:9092"
+	pageMQTT     = "localhost:1883"
 	pageDatabase = "postgres://postgres@localhost:5432/postgres"
 )
 
@@ -34,6 +36,12 @@ func TestLessonsWithServers(t *testing.T) {
 	docker := read(t, "testdata/docker.bash")
 	for page, blocks := range lessons(t, true) {
 		t.Run(page, func(t *testing.T) {
+			if page == "recipes/readings.md" {
+				long.Only(t) // it waits for the end of a minute
+				t.Parallel()
+				mqttReader(t, docker).play(t, blocks)
+				return
+			}
 			long.Sample(t, 3)
 			t.Parallel()
 			database := pgserver.Database(t)
@@ -43,6 +51,17 @@ func TestLessonsWithServers(t *testing.T) {
 				local:      append(uniqueTopics(blocks), pageBroker, os.Getenv("KAFKA_BROKERS"), pageDatabase, database),
 			}.play(t, blocks)
 		})
+	}
+}
+
+// mqttReader returns a reader with a broker of its own, since pages have fixed topics.
+func mqttReader(t *testing.T, docker string) reader {
+	address := broker.Start(t, broker.Mosquitto).Address
+	publisher := broker.Program(t, broker.Mosquitto, "mosquitto_pub")
+	return reader{
+		allModules: true,
+		setup:      fmt.Sprintf("PAGE_MQTT='%s'\nMOSQUITTO_PUB='%s'\n%s", address, publisher, docker),
+		local:      []string{pageMQTT, address},
 	}
 }
 

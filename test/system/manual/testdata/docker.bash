@@ -22,6 +22,7 @@ in_container() {
 	/opt/kafka/bin/kafka-console-producer.sh) kafka_tool ConsoleProducer "${@:2}" ;;
 	/opt/kafka/bin/kafka-console-consumer.sh) kafka_tool consumer.ConsoleConsumer "${@:2}" ;;
 	psql | pg_isready) PSQLRC=/dev/null "$POSTGRES_PROGRAMS/$1" -d "$PAGE_DATABASE" "${@:2}" ;;
+	mosquitto_pub) "$MOSQUITTO_PUB" -h "${PAGE_MQTT%:*}" -p "${PAGE_MQTT##*:}" "${@:2}" ;;
 	*) echo "the test has no stand-in for: $1" >&2 && return 1 ;;
 	esac
 }
