@@ -24,8 +24,8 @@ func (l Layout) rawColumn(others []int) (index int, ok bool) {
 		}
 	}
 	if len(names) != 1 {
-		l.table.Options.Fail("format", "'raw' needs exactly one column for the payload, but the other options leave %q; "+
-			"change the columns, or use 'json'", names)
+		l.table.Options.Fail("format", "'raw' needs exactly one column for the payload, but the other options "+
+			"leave %q; change the columns, or use 'json'", names)
 	}
 	return index, len(names) == 1
 }

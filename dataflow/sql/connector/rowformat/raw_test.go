@@ -16,7 +16,8 @@ func TestRawValues(t *testing.T) {
 	}{
 		{row.Float8, "21.5\n", "21.5"}, {row.Int4, " 7", "7"}, {row.Int4, "7.0\r\n", "7"}, {row.Int4, "7.5", bad},
 		{row.Float8, "21.5\x00", bad}, {row.Float8, "", null}, {row.Bool, "ON", "true"}, {row.Bool, "warm", bad},
-		{row.Text, " a\n", " a\n"}, {row.Text, "", ""}, {row.Text, "\xff", bad}, {row.Bytea, "\\x\xff\x00", "\\x\xff\x00"},
+		{row.Text, " a\n", " a\n"}, {row.Text, "", ""}, {row.Text, "\xff", bad},
+		{row.Bytea, "\\x\xff\x00", "\\x\xff\x00"},
 		{row.Bytea, "", ""}, {row.JSONB, "[1,2]", "[1, 2]"}, {row.JSONB, "[1,", bad}, {row.JSONB, "", null},
 	} {
 		columns := []connector.Column{{Name: "v", Type: row.Type{Kind: c.kind}}}
