@@ -50,6 +50,9 @@ func (f *jsonFormat) Start(_ context.Context, site operator.Site) error {
 func (f *jsonFormat) CheckAppend() error { return plaintext.CheckJSON(f.record) }
 func (f *jsonFormat) CheckDecode() error { return nil }
 
+// Fields returns the members that a record is read from, or nil if it is no struct.
+func (f *jsonFormat) Fields() []string { return plaintext.MemberNames(f.record) }
+
 func (f *jsonFormat) append(dst []byte, v any) ([]byte, error) {
 	e, _ := f.encoders.Get().(*plaintext.JSONEncoder)
 	if e == nil {

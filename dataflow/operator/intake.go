@@ -289,6 +289,15 @@ func checkTime(in *intake, at Timestamp) error {
 // Refuse sets aside the piece that the reader is at, with the error err.
 func (in *intake) Refuse(err error) { refuse(in, err, nil) }
 
+// Unrefuse takes back all pieces that have been refused in this read. It is for a reader whose earlier records must be
+// committed before a refusal ends the flow, and which offers the piece again afterwards.
+func (in *intake) Unrefuse() {
+	if in.fetch.Refused != nil {
+		in.fetch.Refused.Release()
+	}
+	in.fetch.Refused, in.fetch.Refusal, in.refusedBytes = nil, nil, 0
+}
+
 // refuse sets aside the piece that the reader is at. Record is nil if the piece could not
 // be parsed.
 func refuse(in *intake, err error, record unsafe.Pointer) {

@@ -19,6 +19,7 @@ type feed struct {
 	site      operator.Site
 	maxWindow int
 	maxBytes  int
+	monitor   monitor
 
 	cancel  context.CancelFunc
 	stopped chan struct{}
@@ -29,6 +30,7 @@ type feed struct {
 
 	mu        sync.Mutex
 	session   *session // nil between consumers
+	latest    *inbox   // of the latest consumer
 	taken     uint64
 	lastTime  time.Time // of the latest taken delivery
 	isPolling bool
@@ -43,7 +45,8 @@ func startFeed(reading context.Context, s *source, request Subscription, taken u
 	ctx, cancel := context.WithCancel(context.WithoutCancel(reading))
 	f := &feed{
 		queue: s.queue, site: s.site, maxWindow: s.window, maxBytes: s.bufferBytes(), taken: taken,
-		cancel: cancel, stopped: make(chan struct{}), changed: make(chan struct{}, 1),
+		monitor: monitor{queue: s.queue, site: s.site},
+		cancel:  cancel, stopped: make(chan struct{}), changed: make(chan struct{}, 1),
 	}
 	f.defineGauges()
 	turn := s.turn
@@ -67,6 +70,18 @@ func startFeed(reading context.Context, s *source, request Subscription, taken u
 func (f *feed) stop() {
 	f.cancel()
 	<-f.stopped
+	if f.latest == nil {
+		return
+	}
+	lost := 0
+	for i := range f.latest.queued {
+		if f.latest.queued[i].IsUnrepeatable {
+			lost++
+		}
+	}
+	if lost > 0 {
+		f.site.Log.Warn("stops with unread messages that the broker will not deliver again", "messages", lost)
+	}
 }
 
 // update calls change with the lock, and wakes Read.
@@ -90,19 +105,20 @@ func (f *feed) run(lifetime, reading context.Context, request Subscription) erro
 	defer cancel()
 	defer context.AfterFunc(lifetime, cancel)()
 
-	outage := remote.NewOutageFor(f.site.WaitFor)
-	cause := func(err error) remote.Cause { return services.CauseOf(f.queue, err) }
+	defer f.monitor.close()
 	var pauses remote.Backoff
 	for reading.Err() == nil {
-		var consumer Consumer
-		err := outage.RetryFor(reading, func() (err error) {
-			ctx, cancel := context.WithTimeout(reading, callTimeout)
-			defer cancel()
-			consumer, err = f.queue.Subscribe(ctx, request)
-			return err
-		}, cause)
-		if err != nil {
+		consumer, err := f.subscribe(reading, request)
+		switch {
+		case err == nil:
+		case reading.Err() != nil:
+			return reading.Err()
+		case services.IsFinal(err):
 			return fmt.Errorf("subscribe to %v: %w", f.queue, err)
+		default:
+			f.monitor.fail(services.CauseOf(f.queue, err))
+			_ = pauses.Pause(reading) // the loop looks at the context
+			continue
 		}
 		request.IsResumed = true
 
@@ -118,15 +134,21 @@ func (f *feed) run(lifetime, reading context.Context, request Subscription) erro
 		default:
 			f.site.Count("reconnects", 1)
 			f.site.Log.Warn("lost the subscription; the broker repeats unacknowledged messages", "err", err)
-			if time.Since(b.openedAt) > callTimeout {
+			if time.Since(b.openedAt) >= steadyAfter {
 				pauses.Reset()
 			}
-			end := outage.BeginFor(cause(err))
+			f.monitor.lose()
+			f.monitor.fail(services.CauseOf(f.queue, err))
 			_ = pauses.Pause(reading) // the loop looks at the context
-			end()
 		}
 	}
 	return reading.Err()
+}
+
+func (f *feed) subscribe(ctx context.Context, request Subscription) (Consumer, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return f.queue.Subscribe(ctx, request)
 }
 
 // consume runs a session with a consumer, and returns why it has ended.
@@ -136,15 +158,19 @@ func (f *feed) consume(lifetime, reading context.Context, c Consumer, window int
 		patience = cheapPatience
 	}
 	s := newSession(lifetime, f, c)
-	terms := c.Terms()
+	_, isPushed := c.(Widener)
+	r := newRamp(s.terms.MaxDeliveries, isPushed)
 	f.decoding.Lock()
 	f.update(func() {
-		s.inbox = newInbox(f.taken, window, f.maxWindow, f.maxBytes, terms, patience, time.Now())
-		f.session = s
+		s.inbox = newInbox(f.taken, window, f.maxWindow, f.maxBytes, s.terms, r, patience, time.Now())
+		if f.latest != nil {
+			s.inbox.inherit(f.latest)
+		}
+		f.session, f.latest = s, s.inbox
 	})
 	f.decoding.Unlock()
 	defer f.update(func() { f.session = nil })
-	return s.inbox, s.run(reading, terms.Lease)
+	return s.inbox, s.run(reading)
 }
 
 // news has the results of take that a reader reports to the engine.
@@ -157,8 +183,11 @@ type news struct {
 	due         time.Time // of the next request for a commit, or zero
 }
 
-// take passes the queued deliveries to decode, which returns how many of them the flow has taken.
-func (f *feed) take(isPolling bool, decode func([]Delivery) (int, error)) (news, error) {
+// take passes the queued deliveries to decode, and whether all earlier ones are acknowledged. Decode returns how many of
+// them the flow has taken, and whether the next one has to wait until it has no unacknowledged predecessor.
+func (f *feed) take(
+	isPolling bool, decode func(queued []Delivery, isSettled bool) (n int, isBlocked bool, err error),
+) (news, error) {
 	f.decoding.Lock()
 	defer f.decoding.Unlock()
 
@@ -166,17 +195,21 @@ func (f *feed) take(isPolling bool, decode func([]Delivery) (int, error)) (news,
 	f.isPolling = isPolling
 	s, err := f.session, f.err
 	var queued []Delivery
+	var isSettled, isBlocked bool
 	if s != nil {
-		queued = s.inbox.queued
+		queued, isSettled = s.inbox.queued, s.inbox.acked == s.inbox.taken()
+		isBlocked = s.inbox.isBlocked && !isSettled
 	}
 	f.mu.Unlock()
 	if s == nil {
 		return news{isHeld: true}, err // an outage is no quiet input
 	}
 
-	n, err := decode(queued)
-	if err != nil {
-		return news{}, err
+	n := 0
+	if !isBlocked {
+		if n, isBlocked, err = decode(queued, isSettled); err != nil {
+			return news{}, err
+		}
 	}
 
 	f.mu.Lock()
@@ -185,9 +218,14 @@ func (f *feed) take(isPolling bool, decode func([]Delivery) (int, error)) (news,
 	if n > 0 {
 		f.taken, f.lastTime = f.taken+uint64(n), queued[n-1].Time
 	}
+	wasPaused := b.isPaused()
 	b.take(n, now)
+	b.isBlocked = isBlocked
+	if wasPaused {
+		signal(s.hasRoom)
+	}
 	isUrgent, due := b.urge(now)
-	isHeld := b.isHeld() || n == 0 && b.isFull() // the wait for a commit is no quiet input either
+	isHeld := b.isHeld() || isBlocked || n == 0 && b.isFull() // the wait for a commit is no quiet input either
 	return news{taken: n, isConnected: true, isUrgent: isUrgent, isHeld: isHeld, end: b.takeEnd(), due: due}, nil
 }
 

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"slices"
 	"time"
 	"unsafe"
 )
@@ -19,7 +20,8 @@ import (
 //
 // Brokers limit a window by messages, and push it whether or not the flow is ready. To bound the bytes, an inbox that
 // is full retires: it discards further deliveries, and when the others are acknowledged, the source subscribes again
-// with the window that fits. The broker then repeats the discarded ones, in order.
+// with the window that fits. The broker then repeats the discarded ones, in order. If the consumer has
+// [Terms.CanPause], the inbox never retires, and only asks for no more.
 type inbox struct {
 	window, maxWindow int // of this consumer, and of the source
 	maxBytes          int
@@ -30,13 +32,19 @@ type inbox struct {
 	queuedBytes int
 	receipts    []any
 	acked       uint64
-	peak        int // most receipts so far
-	meanBytes   int // of the latest deliveries
-	lastLimit   int // of the latest call of Receive
+	inherited   uint64 // the deliveries up to this one are an earlier consumer's, and get no acknowledgement
+	peak        int    // most receipts so far
+	meanBytes   int    // of the latest deliveries
+	lastLimit   int    // of the latest call of Receive
 
 	nextWindow int // 0 unless the inbox retires
 	discarded  int
 
+	// isBlocked says that the first queued delivery will end the flow, once those before it are acknowledged.
+	isBlocked bool
+
+	ramp    ramp
+	vitals  vitals
 	pace    pace
 	hold    hold
 	backlog int64 // at the latest poll
@@ -72,11 +80,11 @@ const (
 )
 
 func newInbox(
-	taken uint64, window, maxWindow, maxBytes int, terms Terms, patience time.Duration, now time.Time,
+	taken uint64, window, maxWindow, maxBytes int, terms Terms, r ramp, patience time.Duration, now time.Time,
 ) *inbox {
 	b := &inbox{
 		window: window, maxWindow: maxWindow, maxBytes: maxBytes, terms: terms, openedAt: now, acked: taken,
-		backlog: UnknownBacklog, pace: pace{patience: patience, urged: taken},
+		backlog: UnknownBacklog, ramp: r, pace: pace{patience: patience, urged: taken},
 	}
 	if terms.Window > 0 {
 		b.window, b.maxWindow = min(window, terms.Window), min(maxWindow, terms.Window)
@@ -87,18 +95,63 @@ func newInbox(
 	return b
 }
 
+// inherit begins a new inbox with the queued deliveries of its predecessor that the broker will not repeat.
+func (b *inbox) inherit(earlier *inbox) {
+	for _, d := range earlier.queued {
+		if d.IsUnrepeatable {
+			b.queued, b.queuedBytes, b.receipts = append(b.queued, d), b.queuedBytes+sizeOf(&d), append(b.receipts, nil)
+		}
+	}
+	b.inherited = b.received()
+}
+
 func (b *inbox) received() uint64 { return b.acked + uint64(len(b.receipts)) }
 func (b *inbox) taken() uint64    { return b.received() - uint64(len(b.queued)) }
-func (b *inbox) room() int        { return max(0, b.window-len(b.receipts)-b.discarded) }
+func (b *inbox) room() int        { return max(0, min(b.window, b.ramp.window)-len(b.receipts)-b.discarded) }
+
+// isPaused reports whether the inbox wants no deliveries although its window may have room.
+func (b *inbox) isPaused() bool {
+	return b.terms.CanPause && (b.queuedBytes >= b.maxBytes || b.isBlocked)
+}
+
+// brokerLimit returns the broker's own limit of unacknowledged messages if that is the lowest one, or 0.
+func (b *inbox) brokerLimit() int {
+	switch {
+	case b.ramp.window < b.window:
+		return 0
+	case b.pace.limit > 0 && b.pace.limit < b.window:
+		return b.pace.limit
+	case b.terms.Window == b.window:
+		return b.window
+	}
+	return 0
+}
+
+// wider returns the window that the consumer should get now, or 0. The window must be full; see [Widener].
+func (b *inbox) wider(hasCommitted bool) int {
+	next := min(b.window, b.ramp.next(hasCommitted))
+	if next <= b.ramp.window || b.room() > 0 || b.nextWindow > 0 || b.isBlocked {
+		return 0
+	}
+	return next
+}
+
+// widen takes the result of wider, once the consumer has it. The stalls so far were not the broker's.
+func (b *inbox) widen(window int) {
+	b.ramp.window, b.pace.limit, b.pace.suspected, b.pace.stalled = window, 0, 0, 0
+}
 
 // isFull reports whether no delivery can come before the next commit.
 func (b *inbox) isFull() bool {
 	return b.room() == 0 || b.nextWindow > 0 || b.pace.limit > 0 && len(b.receipts) == b.pace.limit
 }
 
-// nextLimit returns the limit for the next call of Receive, or 0 if the window is full. It starts low, because the size
+// nextLimit returns the limit for the next call of Receive, or 0 if there is no room. It starts low, because the size
 // of messages is not known yet.
 func (b *inbox) nextLimit() int {
+	if b.isPaused() {
+		return 0
+	}
 	limit := min(b.room(), maxReceive, max(1, 4*b.lastLimit), max(1, receiveBytes/max(1, b.meanBytes)))
 	if limit > 0 {
 		b.lastLimit = limit
@@ -122,11 +175,14 @@ func (b *inbox) add(deliveries []Delivery, began, now time.Time) {
 	if len(deliveries) == 0 {
 		return
 	}
-	bytes := 0
+	bytes, returns := 0, 0
 	for i := range deliveries {
+		if deliveries[i].Time.IsZero() {
+			deliveries[i].Time = now.Round(0).UTC()
+		}
 		size := sizeOf(&deliveries[i])
-		bytes += size
-		if b.nextWindow == 0 && len(b.queued) > 0 && b.queuedBytes+size > b.maxBytes {
+		bytes, returns = bytes+size, max(returns, deliveries[i].Returns)
+		if !b.terms.CanPause && b.nextWindow == 0 && len(b.queued) > 0 && b.queuedBytes+size > b.maxBytes {
 			b.nextWindow = len(b.queued) - len(b.queued)/8
 		}
 		if b.nextWindow > 0 {
@@ -138,13 +194,18 @@ func (b *inbox) add(deliveries []Delivery, began, now time.Time) {
 	}
 	mean := bytes / len(deliveries)
 	b.meanBytes, b.peak = max(mean, (15*b.meanBytes+mean)/16), max(b.peak, len(b.receipts))
+	if b.pace.isFirstSinceAck() {
+		b.vitals.capped(b.pace.wasHeldUp(b.brokerLimit(), now), now)
+	}
+	b.vitals.hasAnswered, b.vitals.starvedSince = true, time.Time{}
 	b.pace.received(len(b.receipts), now)
 
 	if began.After(b.hold.until) && !deliveries[len(deliveries)-1].Redelivered {
 		b.release()
 	}
+	b.ramp.received(returns, !b.hold.until.IsZero())
 	fits := min(b.maxWindow, b.maxBytes/b.meanBytes/2)
-	if b.nextWindow == 0 && b.room() == 0 && fits >= min(2*b.window, b.maxWindow) && fits > b.window &&
+	if b.nextWindow == 0 && len(b.receipts) >= b.window && fits >= min(2*b.window, b.maxWindow) && fits > b.window &&
 		now.Sub(b.openedAt) >= growAfter {
 		b.nextWindow = fits
 	}
@@ -171,19 +232,27 @@ func (b *inbox) take(n int, now time.Time) {
 	b.queued = b.queued[n:]
 }
 
-// committed returns the receipts that a commit at a position covers. The caller acknowledges them, and calls forget.
-func (b *inbox) committed(taken uint64, now time.Time) []any {
+// committed returns the number of deliveries that a commit at a position covers, and the receipts among them that the
+// consumer has issued. The caller acknowledges these, and calls forget.
+func (b *inbox) committed(taken uint64, now time.Time) (n int, receipts []any) {
 	if taken <= b.acked {
-		return nil
+		return 0, nil
 	}
-	b.pace.acknowledged(len(b.receipts), now)
-	return b.receipts[: taken-b.acked : taken-b.acked]
+	b.pace.acknowledged(len(b.receipts), len(b.queued) == 0, now)
+	return int(taken - b.acked), b.receiptsUpTo(taken)
+}
+
+// receiptsUpTo returns the consumer's receipts for the unacknowledged deliveries up to a position.
+func (b *inbox) receiptsUpTo(end uint64) []any {
+	first := min(end, max(b.acked, b.inherited))
+	return slices.Clip(b.receipts[first-b.acked : end-b.acked])
 }
 
 // forget removes the first n receipts.
 func (b *inbox) forget(n int) {
 	clear(b.receipts[:n])
 	b.receipts, b.acked = b.receipts[n:], b.acked+uint64(n)
+	b.vitals.hasAcknowledged = b.vitals.hasAcknowledged || b.acked > b.inherited
 }
 
 // hasRetired reports whether the consumer should make way for one with another window.
@@ -195,8 +264,8 @@ func (b *inbox) urge(now time.Time) (isUrgent bool, due time.Time) {
 	if pending == 0 {
 		return false, time.Time{}
 	}
-	isUrgent, due = b.pace.isDue(pending, b.window, now)
-	if isUrgent || b.nextWindow > 0 && len(b.queued) == 0 {
+	isUrgent, due = b.pace.isDue(pending, min(b.window, b.ramp.next(false)), now)
+	if isUrgent || b.isBlocked || b.nextWindow > 0 && len(b.queued) == 0 {
 		b.pace.urged = b.taken()
 		return true, time.Time{}
 	}
@@ -207,7 +276,7 @@ func (b *inbox) urge(now time.Time) (isUrgent bool, due time.Time) {
 func (b *inbox) beginPoll(now time.Time) poll {
 	// A broker may have a lower limit than the window, so only a count that it has exceeded before shows room.
 	isOpen := len(b.receipts) == 0 || len(b.receipts) < b.peak
-	return poll{at: now, received: b.received(), isOpen: isOpen && b.nextWindow == 0}
+	return poll{at: now, received: b.received(), isOpen: isOpen && b.nextWindow == 0 && b.room() > 0 && !b.isPaused()}
 }
 
 // endPoll takes the answer.
@@ -215,13 +284,19 @@ func (b *inbox) beginPoll(now time.Time) poll {
 // A backlog of 0 says nothing about messages that are on their way. But they have arrived by the next answer, so that
 // confirms the poll before. Without a backlog, the broker was empty if it had room and sent nothing between two polls.
 func (b *inbox) endPoll(p poll, backlog int64) {
-	before := b.polled
+	before, hadBacklog := b.polled, b.backlog > 0
 	p.isEmpty = backlog == 0
 	b.polled, b.backlog = p, backlog
+	b.vitals.hasAnswered = b.vitals.hasAnswered || backlog <= 0
 	if before.at.IsZero() || b.nextWindow > 0 {
 		return
 	}
 	wasSilent := before.isOpen && before.received == b.received()
+	if !wasSilent || !hadBacklog || backlog <= 0 {
+		b.vitals.starvedSince = time.Time{}
+	} else if b.vitals.starvedSince.IsZero() {
+		b.vitals.starvedSince = before.at
+	}
 	if wasSilent && before.at.After(b.hold.until) {
 		b.release()
 	}

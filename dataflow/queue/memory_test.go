@@ -24,12 +24,19 @@ type broker struct {
 	hidesLength bool
 	confirms    bool // Publish tells which messages it has stored before an error
 
+	maxDeliveries int  // after which it drops a message, or 0
+	pushes        bool // it fills the window of a consumer at once, and that is a Widener
+	sendsOnce     bool // it forgets each message that it has delivered
+
 	mu             sync.Mutex
 	messages       []*stored // not acknowledged
 	published      []queue.Outgoing
 	refusal        error // of all calls
 	dropsAcks      bool
-	failAfter      int // Publish fails once it has stored so many messages, unless that is 0
+	isMute         bool          // it delivers nothing
+	hangsUpAfter   time.Duration // a consumer fails at this age, unless that is 0
+	dropped        []string      // the IDs of messages that have used up their deliveries
+	failAfter      int           // Publish fails once it has stored so many messages, unless that is 0
 	subscriptions  []queue.Subscription
 	released       []string
 	extensions     int
@@ -94,9 +101,16 @@ func (b *broker) Subscribe(_ context.Context, s queue.Subscription) (queue.Consu
 	}
 	b.subscriptions, b.open = append(b.subscriptions, s), b.open+1
 	b.mostOpen = max(b.mostOpen, b.open)
-	c := &consumer{broker: b, window: min(s.Window, cmp.Or(b.limit, s.Window)), terms: queue.Terms{Lease: b.lease}}
+	c := &consumer{broker: b, window: min(s.Window, cmp.Or(b.limit, s.Window)), openedAt: time.Now()}
+	c.terms = queue.Terms{
+		Lease: b.lease, MaxDeliveries: b.maxDeliveries, CanPause: b.sendsOnce, WindowSetting: "max_inflight",
+	}
 	if !b.hidesOrder && slices.ContainsFunc(b.messages, b.isLeased) {
 		c.terms.Disorder = b.lease
+	}
+	if b.pushes {
+		c.window = 1
+		return pushedConsumer{c}, nil
 	}
 	return c, nil
 }
@@ -107,8 +121,23 @@ func (b *broker) isLeased(m *stored) bool {
 
 type consumer struct {
 	*broker
-	window int
-	terms  queue.Terms
+	window   int
+	terms    queue.Terms
+	openedAt time.Time
+	pushed   []queue.Delivery // that Receive has not returned
+}
+
+type pushedConsumer struct{ *consumer }
+
+func (c pushedConsumer) Widen(_ context.Context, window int) error {
+	c.with(func() {
+		if c.held() != c.window || len(c.pushed) > 0 || window <= c.window {
+			panic("Widen is called while the window is not full, or does not raise it")
+		}
+		c.window = window
+		c.push(window)
+	})
+	return nil
 }
 
 func (c *consumer) Terms() queue.Terms { return c.terms }
@@ -132,20 +161,44 @@ func (c *consumer) lend(limit int) (all []queue.Delivery, err error) {
 	if c.refusal != nil {
 		return nil, c.refusal
 	}
-	held := 0
+	if c.hangsUpAfter > 0 && time.Since(c.openedAt) >= c.hangsUpAfter {
+		return nil, errAway
+	}
+	if c.pushes {
+		c.push(c.window)
+	} else {
+		c.push(limit)
+	}
+	n := min(limit, len(c.pushed))
+	all, c.pushed = slices.Clone(c.pushed[:n]), c.pushed[n:]
+	return all, nil
+}
+
+func (c *consumer) held() (n int) {
 	for _, m := range c.messages {
 		if m.holder == c && c.isLeased(m) {
-			held++
+			n++
 		}
 	}
-	for _, m := range c.messages {
-		if len(all) < min(limit, c.window-held) && !c.isLeased(m) {
-			m.Receipt, m.holder, m.expires = m, c, time.Now().Add(c.lease)
-			all = append(all, m.Delivery)
-			m.Redelivered = true
+	return n
+}
+
+// push delivers up to limit messages within the window.
+func (c *consumer) push(limit int) {
+	room := min(limit, c.window-c.held())
+	c.messages = slices.DeleteFunc(c.messages, func(m *stored) bool {
+		if room <= 0 || c.isMute || c.isLeased(m) {
+			return false
 		}
-	}
-	return all, nil
+		if c.maxDeliveries > 0 && m.Returns == c.maxDeliveries {
+			c.dropped = append(c.dropped, m.ID)
+			return true
+		}
+		m.Receipt, m.holder, m.expires, m.IsUnrepeatable = m, c, time.Now().Add(c.lease), c.sendsOnce
+		c.pushed, room = append(c.pushed, m.Delivery), room-1
+		m.Redelivered, m.Returns = true, m.Returns+1
+		return c.sendsOnce
+	})
 }
 
 func (c *consumer) Acknowledge(_ context.Context, receipts []any) error {
@@ -162,6 +215,9 @@ func (c *consumer) Acknowledge(_ context.Context, receipts []any) error {
 		isAcked[r] = true
 	}
 	c.messages = slices.DeleteFunc(c.messages, func(m *stored) bool { return isAcked[m] })
+	if c.pushes {
+		c.push(c.window)
+	}
 	return nil
 }
 

@@ -13,6 +13,7 @@ type pace struct {
 
 	receivedAt time.Time
 	ackedAt    time.Time
+	waiting    int // unacknowledged messages at ackedAt, if the flow had taken them all
 	stalled    int // unacknowledged messages at ackedAt, if none had come for a while
 	suspected  int // the value of stalled when deliveries last went on at once
 	limit      int // of the broker, or 0
@@ -21,11 +22,23 @@ type pace struct {
 // stallTime is both the silence before an acknowledgement and the delay after it by which a limit shows.
 const stallTime = 250 * time.Millisecond
 
-func (p *pace) acknowledged(outstanding int, now time.Time) {
-	p.ackedAt, p.stalled = now, 0
+func (p *pace) acknowledged(outstanding int, isDrained bool, now time.Time) {
+	p.ackedAt, p.stalled, p.waiting = now, 0, 0
+	if isDrained {
+		p.waiting = outstanding
+	}
 	if now.Sub(p.receivedAt) >= stallTime {
 		p.stalled = outstanding
 	}
+}
+
+// isFirstSinceAck reports whether no delivery has come since the latest acknowledgement.
+func (p *pace) isFirstSinceAck() bool { return p.ackedAt.After(p.receivedAt) }
+
+// wasHeldUp reports whether the first delivery after an acknowledgement had waited for it, because of a limit: the flow
+// had nothing to do, and the delivery has come sooner after the acknowledgement than the last one before it.
+func (p *pace) wasHeldUp(limit int, now time.Time) bool {
+	return limit > 0 && p.waiting >= limit && now.Sub(p.ackedAt) < p.ackedAt.Sub(p.receivedAt)
 }
 
 func (p *pace) received(outstanding int, now time.Time) {

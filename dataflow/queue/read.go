@@ -20,7 +20,7 @@ type Message[T any] struct {
 	ID string
 	// Topic is the subject, topic, routing key or stream to which the message was published.
 	Topic string
-	// Time is when it was published, or zero if the broker does not tell.
+	// Time is when it was published. If the broker does not tell, it is when this delivery has arrived.
 	Time   time.Time
 	Header map[string]string
 	// Redelivered says that the broker has tried to deliver it before. That delivery may have been committed.
@@ -36,7 +36,8 @@ func ReadJSON[T any](
 }
 
 // Read adds a source that receives the messages of a queue, and acknowledges them after their commit. A message that
-// cannot be decoded goes to the policy of [dataflow.OnError], and is acknowledged unless that ends the flow.
+// cannot be decoded goes to the policy of [dataflow.OnError], and is acknowledged unless that ends the flow. The
+// flow then commits and acknowledges the messages before it first.
 //
 // A failure repeats some messages. So the flow cannot be [dataflow.ExactlyOnce] without the option [Deduplicate].
 func Read[T any](
@@ -45,10 +46,12 @@ func Read[T any](
 	s := &typedSource[T]{source: newSource(g, name, from, f), format: f}
 	var step *plan.Step
 	all := dataflow.Read(g, name, s, services.KeepStep(opts, &step)...)
+	if step != nil {
+		s.onError = step.Source.OnError
+	}
 	if s.dedupeWithin == 0 {
 		return all
 	}
-	s.keepsLetters = step.Source.OnError == plan.Keep
 	return dropRepeats(all, step, s.dedupeWithin)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/internal/trouble"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
@@ -15,7 +16,7 @@ import (
 type reader struct {
 	*feed
 	dedupeWithin time.Duration
-	keepsLetters bool
+	onError      plan.OnError
 	troubles     trouble.Set
 
 	// Only the goroutine of Read uses these.
@@ -23,6 +24,8 @@ type reader struct {
 	current  *Delivery // for Origin
 	isUrgent bool
 	isHeld   bool
+
+	hasFailed bool // the intake has a refusal that ends the flow
 }
 
 var _ interface {
@@ -35,6 +38,7 @@ var _ interface {
 type intake interface {
 	Full() bool
 	Refuse(error)
+	Unrefuse()
 	Arrived(time.Time)
 	Polling() bool
 	ReachEnd(time.Time)
@@ -52,13 +56,18 @@ func (s *source) open(ctx context.Context, name string, offset []byte) (*reader,
 		s.site.Log.Info("drops repeated messages by their IDs", "within", s.dedupeWithin)
 	}
 	request := Subscription{Name: name, IsResumed: p.hasSubscribed, Window: s.window, Site: s.site}
+	if f, ok := operator.As[interface{ Fields() []string }](s.format); ok {
+		request.Fields = f.Fields()
+	}
 	f := startFeed(ctx, s, request, p.taken)
-	return &reader{feed: f, position: p, dedupeWithin: s.dedupeWithin, keepsLetters: s.keepsLetters}, nil
+	return &reader{feed: f, position: p, dedupeWithin: s.dedupeWithin, onError: s.onError}, nil
 }
 
 // read waits until there are deliveries or something to tell the engine.
 func (r *reader) read(ctx context.Context, in intake, decode decoder) error {
-	decodeAll := func(queued []Delivery) (int, error) { return r.decodeAll(queued, in, decode) }
+	decodeAll := func(queued []Delivery, isSettled bool) (int, bool, error) {
+		return r.decodeAll(queued, isSettled, in, decode)
+	}
 	for {
 		news, err := r.take(in.Polling(), decodeAll)
 		if err != nil {
@@ -71,7 +80,7 @@ func (r *reader) read(ctx context.Context, in intake, decode decoder) error {
 		hasChanged := news.isHeld != r.isHeld || news.isConnected && !r.position.hasSubscribed
 		r.isUrgent, r.isHeld = news.isUrgent, news.isHeld
 		r.position.hasSubscribed = r.position.hasSubscribed || news.isConnected
-		if news.taken > 0 || isAtEnd || hasChanged || r.isUrgent {
+		if news.taken > 0 || r.hasFailed || isAtEnd || hasChanged || r.isUrgent {
 			return nil
 		}
 		if err := r.await(ctx, news.due); err != nil {
@@ -81,20 +90,35 @@ func (r *reader) read(ctx context.Context, in intake, decode decoder) error {
 }
 
 // decodeAll passes deliveries to the intake until it is full, and returns their number.
-func (r *reader) decodeAll(queued []Delivery, in intake, decode decoder) (n int, err error) {
+//
+// A bad message that ends the flow is held back until those before it are acknowledged. Otherwise they would come again
+// with it at each start, and a broker may give them up after some deliveries.
+func (r *reader) decodeAll(
+	queued []Delivery, isSettled bool, in intake, decode decoder,
+) (n int, isBlocked bool, err error) {
 	redelivered := 0
 	for ; n < len(queued) && !in.Full(); n++ {
 		r.current = &queued[n]
 		r.position.taken++
+		isRefused, err := r.decodeCurrent(in, decode)
+		if err != nil {
+			return n, false, err
+		}
+		if isRefused && r.onError == plan.Fail {
+			r.position.taken--
+			r.hasFailed = n == 0 && isSettled
+			if !r.hasFailed {
+				in.Unrefuse()
+			}
+			isBlocked = true
+			break
+		}
 		if r.current.Redelivered {
 			redelivered++
 		}
-		if err := r.decodeCurrent(in, decode); err != nil {
-			return n, err
-		}
 	}
 	if n == 0 {
-		return 0, nil
+		return 0, isBlocked, nil
 	}
 
 	now := time.Now()
@@ -106,28 +130,36 @@ func (r *reader) decodeAll(queued []Delivery, in intake, decode decoder) (n int,
 	r.current, r.position.takenAt = nil, now
 	// A broker repeats at most a window, and the repeats may in turn be interrupted.
 	r.position.letters.keepAfter(r.position.taken - min(r.position.taken, 2*uint64(r.maxWindow)))
-	return n, nil
+	return n, isBlocked, nil
 }
 
-func (r *reader) decodeCurrent(in intake, decode decoder) error {
+// decodeCurrent passes a delivery to the intake, unless it is a repeated dead letter or the notice of a removal.
+func (r *reader) decodeCurrent(in intake, decode decoder) (isRefused bool, err error) {
 	d, letters := r.current, &r.position.letters
+	if d.IsRemoval {
+		r.site.Count("removals", 1)
+		return false, nil
+	}
 	// Without an ID, only the broker can tell a repeat from another message with the same body.
 	if len(letters.order) > 0 && (d.ID != "" || d.Redelivered) && letters.has(hashOf(d)) {
 		letters.add(hashOf(d), r.position.taken)
 		r.site.Count("duplicates", 1)
-		return nil
+		return false, nil
 	}
 	isTaken, err := decode(d)
-	if operator.IsUnavailable(err) || operator.IsPermanent(err) {
-		return err
-	}
-	if err != nil {
+	switch {
+	case operator.IsUnavailable(err), operator.IsPermanent(err):
+		return false, err
+	case err != nil && d.MayBeRemoval:
+		r.site.Count("removals", 1)
+		return false, nil
+	case err != nil:
 		in.Refuse(fmt.Errorf("read %s: %w", r.describeCurrent(), err))
 	}
-	if !isTaken && r.keepsLetters {
+	if !isTaken && r.onError == plan.Keep && r.dedupeWithin > 0 { // dead letters pass no step that drops repeats
 		letters.add(hashOf(d), r.position.taken)
 	}
-	return nil
+	return !isTaken, nil
 }
 
 func (r *reader) describeCurrent() string {

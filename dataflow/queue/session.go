@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 type session struct {
 	feed     *feed
 	consumer Consumer
+	terms    Terms
 	inbox    *inbox // guarded by the lock of the feed
 
 	ctx     context.Context
@@ -30,13 +30,14 @@ var errRetired = errors.New("the consumer makes way for one with another window"
 const slowPoll = 5 * time.Second
 
 func newSession(lifetime context.Context, f *feed, c Consumer) *session {
-	s := &session{feed: f, consumer: c, calls: make(chan struct{}, 1), hasRoom: make(chan struct{}, 1)}
+	s := &session{feed: f, consumer: c, terms: c.Terms()}
+	s.calls, s.hasRoom = make(chan struct{}, 1), make(chan struct{}, 1)
 	s.ctx, s.end = context.WithCancelCause(lifetime)
 	return s
 }
 
 // run returns the cause of the session's end, after it has closed the consumer.
-func (s *session) run(reading context.Context, lease time.Duration) error {
+func (s *session) run(reading context.Context) error {
 	var group sync.WaitGroup
 	start := func(loop func() error) {
 		group.Go(func() {
@@ -47,8 +48,8 @@ func (s *session) run(reading context.Context, lease time.Duration) error {
 	}
 	start(func() error { return s.receive(reading) })
 	start(s.poll)
-	if lease > 0 {
-		start(func() error { return s.extend(lease / 3) })
+	if s.terms.Lease > 0 {
+		start(func() error { return s.extend(s.terms.Lease / 3) })
 	}
 	<-s.ctx.Done()
 	group.Wait()
@@ -64,6 +65,14 @@ func (s *session) decide(f func(*inbox)) {
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
 	f(s.inbox)
+}
+
+// review shows whether the consumer makes progress.
+func (s *session) review() {
+	s.feed.monitor.review(s.terms, func() (v verdict) {
+		s.decide(func(b *inbox) { v = b.verdict(time.Now()) })
+		return v
+	})
 }
 
 // receive fills the inbox. It returns nil when reading ends, since the session must go on to acknowledge.
@@ -86,8 +95,35 @@ func (s *session) receive(reading context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			return err
 		}
-		s.feed.update(func() { s.inbox.add(deliveries, began, time.Now()) })
+		var mayWiden bool
+		s.feed.update(func() {
+			s.inbox.add(deliveries, began, time.Now())
+			mayWiden = s.inbox.wider(false) > 0
+		})
+		s.review()
+		if mayWiden {
+			if err := s.call(func(ctx context.Context) error { return s.widen(ctx, false) }); err != nil {
+				return err
+			}
+		}
 	}
+	return nil
+}
+
+// widen raises the window if the inbox allows that. It needs the turn of [session.call], so that no acknowledgement
+// makes room meanwhile.
+func (s *session) widen(ctx context.Context, hasCommitted bool) error {
+	var window int
+	s.decide(func(b *inbox) { window = b.wider(hasCommitted) })
+	if window == 0 {
+		return nil
+	}
+	if w, ok := s.consumer.(Widener); ok {
+		if err := w.Widen(ctx, window); err != nil {
+			return fmt.Errorf("widen the window: %w", err)
+		}
+	}
+	s.decide(func(b *inbox) { b.widen(window) })
 	return nil
 }
 
@@ -120,7 +156,7 @@ func (s *session) repeat(pause func() time.Duration, f func(context.Context) err
 func (s *session) extend(period time.Duration) error {
 	return s.repeat(func() time.Duration { return period }, func(ctx context.Context) error {
 		var receipts []any
-		s.decide(func(b *inbox) { receipts = slices.Clip(b.receipts) })
+		s.decide(func(b *inbox) { receipts = b.receiptsUpTo(b.received()) })
 		if len(receipts) == 0 {
 			return nil
 		}
@@ -149,6 +185,7 @@ func (s *session) poll() error {
 			return fmt.Errorf("ask for the backlog: %w", err)
 		}
 		s.feed.update(func() { s.inbox.endPoll(p, backlog) })
+		s.review()
 		return nil
 	})
 }
@@ -157,23 +194,29 @@ func (s *session) poll() error {
 func (s *session) acknowledge(ctx context.Context, taken uint64) error {
 	defer context.AfterFunc(ctx, func() { s.end(fmt.Errorf("acknowledge: %w", context.Cause(ctx))) })()
 	return s.call(func(ctx context.Context) error {
+		var n int
 		var receipts []any
-		s.decide(func(b *inbox) { receipts = b.committed(taken, time.Now()) })
-		if len(receipts) == 0 {
+		s.decide(func(b *inbox) { n, receipts = b.committed(taken, time.Now()) })
+		if n == 0 {
 			return nil
 		}
-		if err := s.consumer.Acknowledge(ctx, receipts); err != nil {
+		err := s.widen(ctx, true)
+		if err == nil && len(receipts) > 0 {
+			err = s.consumer.Acknowledge(ctx, receipts)
+		}
+		if err != nil {
 			err = fmt.Errorf("acknowledge: %w", err)
 			s.end(err)
 			return err
 		}
 		s.feed.update(func() {
-			s.inbox.forget(len(receipts))
+			s.inbox.forget(n)
 			if s.inbox.hasRetired() {
 				s.end(errRetired)
 			}
 		})
 		signal(s.hasRoom)
+		s.review()
 		return nil
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/internal/services"
 	"github.com/flyball-stream/flyball/dataflow/operator"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
@@ -33,7 +34,7 @@ type source struct {
 	format       any
 	window       int
 	dedupeWithin time.Duration
-	keepsLetters bool // dead letters go to a stream, so their repeats must be dropped, too
+	onError      plan.OnError
 	allowsGaps   bool
 
 	restoredName string // of the subscription in the latest checkpoint, if any
