@@ -29,7 +29,7 @@ func TestFilteredMirror(t *testing.T) {
 			b := newBench(t).read(f.server.Stream(config.Name))
 			b.until(func() (bool, any) {
 				mirror, err := f.js.Stream(t.Context(), config.Name)
-				return err == nil && mirror.CachedInfo().State.Consumers > 0 && b.job.Stats().Counters != nil, err
+				return err == nil && mirror.CachedInfo().State.Consumers > 0, err
 			})
 			for n := 1; n <= 3; n++ {
 				f.publish("us", 0, 0)
