@@ -26,6 +26,8 @@ type connection struct {
 	in      *bufio.Reader
 	granted *packets.Connack
 
+	finalExpiry *uint32 // replaces the session's expiry at Close, unless it is nil
+
 	mu    sync.Mutex
 	out   *bufio.Writer
 	pings uint64
@@ -60,7 +62,8 @@ func (c *connection) read() {
 		case *packets.Disconnect:
 			c.err = fmt.Errorf("the broker has disconnected: %s", reason(p.Reason()))
 			if p.ReasonCode == packets.DisconnectSessionTakenOver {
-				c.err = fmt.Errorf("%w; unless another replica has taken over, give each source its own client ID", c.err)
+				c.err = fmt.Errorf("%w; unless another replica has taken over, give each source its own client ID, "+
+					"and its own user if the broker takes that for the ID", c.err)
 			}
 		case *packets.Pingresp:
 			c.pongs.Add(1)
@@ -162,7 +165,8 @@ func (c *connection) keepAlive() {
 func (c *connection) Close() error {
 	close(c.leaving)
 	return c.socket.Leave(func() error {
-		_, err := c.send(context.Background(), &packets.Disconnect{Properties: &packets.Properties{}})
+		goodbye := &packets.Disconnect{Properties: &packets.Properties{SessionExpiryInterval: c.finalExpiry}}
+		_, err := c.send(context.Background(), goodbye)
 		<-c.ended
 		return err
 	})

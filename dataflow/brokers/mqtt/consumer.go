@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"sync"
-	"time"
 
 	"github.com/eclipse/paho.golang/packets"
 
@@ -25,6 +23,7 @@ type consumer struct {
 
 	stopWatching context.CancelFunc
 	watcher      sync.WaitGroup
+	vacate       func() // removes the source from its login
 
 	// MQTT demands acknowledgements in the order of arrival, also for messages that the flow does not get.
 	owing sync.Mutex
@@ -37,17 +36,23 @@ type debt struct {
 	isLeftOut bool
 }
 
-func newConsumer(conn *connection, t Topics, site operator.Site) *consumer {
+func newConsumer(conn *connection, sc *scout, t Topics, site operator.Site, vacate func()) *consumer {
 	ctx, cancel := context.WithCancel(context.Background())
-	c := &consumer{connection: conn, topics: t, site: site, stopWatching: cancel}
+	c := &consumer{connection: conn, topics: t, site: site, stopWatching: cancel, vacate: vacate}
 	for _, filter := range t.filters {
 		c.identifiers = append(c.identifiers, identifierOf(filter))
 	}
-	c.watcher.Go(func() { c.watchDrops(ctx) })
+	c.watcher.Go(func() { sc.watchDrops(ctx, c) })
 	return c
 }
 
-func (c *consumer) Terms() queue.Terms                  { return queue.Terms{} }
+func (c *consumer) Terms() queue.Terms {
+	return queue.Terms{
+		CanPause:      true,
+		WindowSetting: "max_inflight_messages (Mosquitto), mqtt.prefetch (RabbitMQ) or mqtt.max_inflight (EMQX)",
+	}
+}
+
 func (c *consumer) Extend(context.Context, []any) error { return nil }
 
 func (c *consumer) Receive(ctx context.Context, limit int) ([]queue.Delivery, error) {
@@ -117,7 +122,10 @@ func (c *consumer) report(unsafe, leftOut int64) {
 
 // deliveryOf returns a delivery whose receipt says whether it needs an acknowledgement.
 func deliveryOf(m *packets.Publish) queue.Delivery {
-	d := queue.Delivery{Topic: m.Topic, Redelivered: m.Duplicate, Body: m.Payload, Receipt: m.QoS > 0}
+	d := queue.Delivery{
+		Topic: m.Topic, Redelivered: m.Duplicate, Body: m.Payload, Receipt: m.QoS > 0, IsUnrepeatable: m.QoS == 0,
+		MayBeRemoval: len(m.Payload) == 0, // of a retained message, which the broker passes on without its flag
+	}
 	set := func(name, value string) {
 		if d.Header == nil {
 			d.Header = map[string]string{}
@@ -187,34 +195,8 @@ func (c *consumer) Backlog(ctx context.Context) (int64, error) {
 	return queue.UnknownBacklog, c.roundTrip(ctx)
 }
 
-// watchDrops warns when Mosquitto's count of dropped messages is not 0. It has its own connection, since a full session
-// would drop the count too, and other brokers may disconnect a client that asks for it.
-func (c *consumer) watchDrops(ctx context.Context) {
-	dialing, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	conn, err := c.topics.server.visit(dialing)
-	if err != nil {
-		return
-	}
-	defer conn.socket.Close()
-	defer close(conn.leaving)
-	request := subscription(0, "$SYS/broker/publish/messages/dropped", retainedIfNew)
-	request.Subscriptions[0].QoS = 0
-	for _, err = conn.send(ctx, request); err == nil; {
-		var p packets.Packet
-		p, err = conn.next(ctx)
-		if m, ok := p.(*packets.Publish); ok {
-			if n, _ := strconv.ParseUint(string(m.Payload), 10, 64); n > 0 {
-				c.troubles.Renew(c.site, "drops",
-					fmt.Sprintf("the broker at %v has dropped messages for this or another client",
-						c.topics.server.link()),
-					"raise its max_queued_messages above any backlog, and restart it to reset its count")
-			}
-		}
-	}
-}
-
 func (c *consumer) Close() error {
+	defer c.vacate()
 	c.stopWatching()
 	c.watcher.Wait()
 	c.troubles.EndAll()

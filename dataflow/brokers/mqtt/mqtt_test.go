@@ -205,7 +205,7 @@ func TestSessionsEnd(t *testing.T) {
 	f.server.ClientID = f.Name + "-own"
 	from := f.server.Topics(f.Name)
 	first := f.Subscribe(from)
-	second := drivertest.New(t).Subscribe(from)
+	second := drivertest.New(t).Subscribe(from) // as the same step
 	drivertest.WantError(t, first.Failure(), "its own client ID")
 	second.Leave()
 

@@ -11,9 +11,9 @@ package mqtt
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/eclipse/paho.golang/packets"
@@ -50,10 +50,9 @@ func (s Server) link() link.Server {
 	}
 }
 
-// visit connects without a lasting session, under an ID that displaces no other client.
-func (s Server) visit(ctx context.Context) (*connection, error) {
-	id := cmp.Or(s.ClientID, "flyball") + "-" + rand.Text()[:15]
-	return s.connect(ctx, &packets.Connect{ClientID: id, CleanStart: true, Properties: &packets.Properties{}})
+// expiry returns the lifetime of a source's session in seconds.
+func (s Server) expiry() uint32 {
+	return uint32(min(cmp.Or(s.SessionExpiry, 7*24*time.Hour)/time.Second, math.MaxUint32))
 }
 
 // connect completes a request with the login, and sends it.
@@ -108,11 +107,14 @@ func checkGrant(a *packets.Connack) error {
 	default:
 		return fmt.Errorf("the broker refuses the connection: %s", reason(a.Reason()))
 	}
-	if most := a.Properties.MaximumQOS; most != nil && *most == 0 {
+	if lacks(a.Properties.MaximumQOS) {
 		return errNoQoS()
 	}
 	return nil
 }
+
+// lacks reports whether a broker has announced that it does not have a feature.
+func lacks(available *byte) bool { return available != nil && *available == 0 }
 
 func errOldBroker() error {
 	return operator.Permanent(errors.New("the broker lacks MQTT 5, and older versions cannot set a window; " +

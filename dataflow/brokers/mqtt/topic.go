@@ -3,6 +3,7 @@ package mqtt
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -44,16 +45,27 @@ func (t Topic) Probe(ctx context.Context, _ operator.Site) error {
 	if err := checkTopic(t.name); err != nil && t.name != "" {
 		return operator.Permanent(err)
 	}
-	c, err := t.server.visit(ctx)
+	c, err := t.connect(ctx)
 	if err == nil {
 		c.Close()
 	}
 	return err
 }
 
+// connect returns a connection to a broker that can take the messages.
+func (t Topic) connect(ctx context.Context) (*connection, error) {
+	c, err := t.server.visitBeside(ctx)
+	if err == nil && t.retained && lacks(c.granted.Properties.RetainAvailable) {
+		c.Close()
+		return nil, operator.Permanent(errors.New("the broker retains no messages; allow that (in Mosquitto: " +
+			"retain_available true), or publish them without retaining"))
+	}
+	return c, err
+}
+
 // Connect connects a publisher.
 func (t Topic) Connect(ctx context.Context, site operator.Site) (queue.Publisher, error) {
-	c, err := t.server.visit(ctx)
+	c, err := t.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -129,6 +141,10 @@ func (p *publisher) confirm(ctx context.Context, unconfirmed map[uint16]*queue.O
 	packet, err := p.next(ctx)
 	if err != nil {
 		return err
+	}
+	if _, ok := packet.(*packets.Publish); ok && p.granted.SessionPresent {
+		return operator.Permanent(fmt.Errorf("%w, so this connection has the session of a subscriber; give each "+
+			"source and each sink a user of its own", errDisplaced))
 	}
 	a, ok := packet.(*packets.Puback)
 	if !ok || unconfirmed[a.PacketID] == nil {

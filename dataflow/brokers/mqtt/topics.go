@@ -3,10 +3,12 @@ package mqtt
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/eclipse/paho.golang/packets"
@@ -30,7 +32,8 @@ var _ interface {
 // their messages in a session.
 //
 // The Header of a message has its user properties, and these if they are set: content-type, response-topic and
-// correlation-data. A retained message comes when its filter is new, with the header retained.
+// correlation-data. A retained message comes when its filter is new, with the header retained. An empty message, which
+// clears a retained one, is counted as "removals" unless the source's format can decode it.
 func (s Server) Topics(filters ...string) Topics {
 	return Topics{server: s, filters: slices.Clone(filters)}
 }
@@ -64,20 +67,27 @@ func (t Topics) Probe(ctx context.Context, _ operator.Site) error {
 	if err := t.check(); err != nil {
 		return operator.Permanent(err)
 	}
-	c, err := t.server.visit(ctx)
+	c, err := t.server.visitBeside(ctx)
+	if errors.Is(err, errDisplaced) { // the source may be this one, and Subscribe refuses any other
+		return nil
+	}
 	if err != nil {
 		return err
 	}
 	defer c.Close()
+	if err := t.checkFeatures(c.granted); err != nil || c.granted.SessionPresent { // that session is a source's
+		return err
+	}
 	for i, filter := range t.filters {
 		if isShared(filter) {
 			continue
 		}
-		_, err := c.send(ctx, subscription(i, filter, neverRetained))
+		// RabbitMQ refuses a message of any publisher if it is routed to a session that is ending.
+		_, err := c.send(ctx, subscription(i, filter, neverRetained), unsubscription(filter))
 		for isAnswered := false; err == nil && !isAnswered; {
 			var p packets.Packet
 			if p, err = c.next(ctx); err == nil {
-				_, isAnswered = p.(*packets.Suback)
+				_, isAnswered = p.(*packets.Unsuback)
 				err = t.checkAnswer(p)
 			}
 		}
@@ -97,6 +107,10 @@ func subscription(index int, filter string, retainHandling byte) *packets.Subscr
 		PacketID: uint16(index + 1), Properties: &packets.Properties{},
 		Subscriptions: []packets.SubOptions{{Topic: filter, QoS: 1, RetainHandling: retainHandling}},
 	}
+}
+
+func unsubscription(filters ...string) *packets.Unsubscribe {
+	return &packets.Unsubscribe{PacketID: math.MaxUint16, Topics: filters, Properties: &packets.Properties{}}
 }
 
 // checkAnswer returns an error if p refuses a subscription.
@@ -120,22 +134,69 @@ func (t Topics) checkAnswer(p packets.Packet) error {
 	return err
 }
 
+// checkFeatures returns an error if a filter needs a feature that the broker says it lacks.
+func (t Topics) checkFeatures(granted *packets.Connack) error {
+	for _, filter := range t.filters {
+		switch {
+		case isShared(filter) && lacks(granted.Properties.SharedSubAvailable):
+			return operator.Permanent(fmt.Errorf("the broker has no shared subscriptions, so the filter %q would "+
+				"match nothing; use %q", filter, unshared(filter)))
+		case strings.ContainsAny(filter, "+#") && lacks(granted.Properties.WildcardSubAvailable):
+			return operator.Permanent(fmt.Errorf("the broker allows no wildcards, which the filter %q has; "+
+				"list its topics", filter))
+		}
+	}
+	return nil
+}
+
+// resume connects to the session of a source. It also reports whether the broker had that session.
+func (t Topics) resume(ctx context.Context, s queue.Subscription) (_ *consumer, isPresent bool, err error) {
+	l, err := t.server.enter(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	defer l.leave()
+	self := &tenant{state: s.Site.State, step: s.Site.Step, clientID: t.clientID(s.Name)}
+	if other := l.displaced(self.clientID); other != nil && (other.state != self.state || other.step != self.step) {
+		return nil, false, other.refusal()
+	}
+
+	sc, hasFound, err := t.server.sendScout(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	request := &packets.Connect{ClientID: self.clientID, Properties: &packets.Properties{
+		SessionExpiryInterval: new(t.server.expiry()), ReceiveMaximum: new(uint16(s.Window)),
+	}}
+	conn, err := t.server.connect(ctx, request)
+	if err != nil && sc.conn != nil { // the user may have only one connection
+		sc.leave()
+		conn, err = t.server.connect(ctx, request)
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	isScouts := sc.isDisplaced(ctx, conn)
+	self.isAlone = hasFound || isScouts
+	return newConsumer(conn, sc, t, s.Site, l.add(self)), conn.granted.SessionPresent && !isScouts, nil
+}
+
 // Subscribe resumes the session, and so disconnects an earlier consumer.
 func (t Topics) Subscribe(ctx context.Context, s queue.Subscription) (queue.Consumer, error) {
-	expiry := uint32(min(cmp.Or(t.server.SessionExpiry, 7*24*time.Hour)/time.Second, math.MaxUint32))
-	conn, err := t.server.connect(ctx, &packets.Connect{
-		ClientID:   t.clientID(s.Name),
-		Properties: &packets.Properties{SessionExpiryInterval: &expiry, ReceiveMaximum: new(uint16(s.Window))},
-	})
+	c, isPresent, err := t.resume(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	if s.IsResumed && !conn.granted.SessionPresent {
+	conn := c.connection
+	if err := t.checkFeatures(conn.granted); err != nil {
+		c.Close()
+		return nil, err
+	}
+	if s.IsResumed && !isPresent {
 		s.Site.LeaveOut("lost_sessions", 1, "the broker has lost the session and its messages; let it keep sessions "+
 			"on disk (in Mosquitto: persistence true), and make the session expiry longer than any stop")
 	}
-	c := newConsumer(conn, t, s.Site)
-	if own := conn.granted.Properties.SessionExpiryInterval; own != nil && *own < expiry {
+	if own := conn.granted.Properties.SessionExpiryInterval; own != nil && *own < t.server.expiry() {
 		c.troubles.Begin(s.Site, "expiry",
 			fmt.Sprintf("the broker keeps messages of %v for only %v after a stop", t, time.Duration(*own)*time.Second),
 			"raise its limit for sessions, or ask for no longer a session expiry")
@@ -154,15 +215,13 @@ func (t Topics) Subscribe(ctx context.Context, s queue.Subscription) (queue.Cons
 func (t Topics) requests(granted *packets.Connack) (all []packets.Packet) {
 	for i, filter := range t.filters {
 		request := subscription(i, filter, retainedIfNew)
-		if has := granted.Properties.SubIDAvailable; has == nil || *has == 1 {
+		if !lacks(granted.Properties.SubIDAvailable) {
 			request.Properties.SubscriptionIdentifier = new(identifierOf(filter))
 		}
 		all = append(all, request)
 	}
 	if len(t.former) > 0 {
-		all = append(all, &packets.Unsubscribe{
-			PacketID: math.MaxUint16, Topics: t.former, Properties: &packets.Properties{},
-		})
+		all = append(all, unsubscription(t.former...))
 	}
 	return all
 }
