@@ -186,7 +186,8 @@ func (s *subscription) Receive(ctx context.Context, limit int) ([]queue.Delivery
 	return received, nil
 }
 
-// diagnose adds a remedy to the error of a fetch. The client has no error value for a consumer that is too busy.
+// diagnose adds a remedy to the error of a fetch. The client has no error value for a consumer that is too busy, nor
+// for a message that it mistakes for a status of the server.
 func (s *subscription) diagnose(ctx context.Context, err error) error {
 	if errors.Is(err, nats.ErrNoResponders) {
 		return errLostFetch
@@ -197,6 +198,10 @@ func (s *subscription) diagnose(ctx context.Context, err error) error {
 	if infoErr == nil && info.NumWaiting >= info.Config.MaxWaiting {
 		return fmt.Errorf("%w; other clients have all %d requests that the consumer's max_waiting allows, so stop "+
 			"them, or create the consumer with a higher limit", err, info.Config.MaxWaiting)
+	}
+	if _, isKnown := errors.AsType[jetstream.JetStreamError](err); infoErr == nil && !isKnown && err != errLostFetch {
+		return fmt.Errorf("a request for messages has ended (%w); the client cannot read an empty message with the "+
+			"header Status, so if the stream has one, delete it, and let its publisher rename that header", err)
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/flyball-stream/flyball/dataflow"
@@ -159,6 +160,18 @@ func TestMaxWaiting(t *testing.T) {
 	stop()
 	must(t, f.js.Conn().Flush())
 	f.publish("a", 1, 3)
+	b.wantAll(3)
+}
+
+func TestMessageThatLooksLikeStatus(t *testing.T) {
+	f := shared(t)
+	from := f.workQueue(jetstream.ConsumerConfig{AckWait: 2 * time.Second})
+	ack, err := f.js.PublishMsg(t.Context(), &nats.Msg{Subject: f.name + ".a", Header: nats.Header{"Status": {"paid"}}})
+	must(t, err)
+	f.publish("a", 1, 3)
+	b := newBench(t).consume(from)
+	b.wantLog("the header Status")
+	must(t, f.stream.DeleteMsg(t.Context(), ack.Sequence))
 	b.wantAll(3)
 }
 
