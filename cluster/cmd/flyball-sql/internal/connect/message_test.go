@@ -80,6 +80,28 @@ func TestRetainedWithoutID(t *testing.T) {
 	p.await(p.printed, "v=true")
 }
 
+// TestClearedRetainedMessage has readings without a time of their own, and an empty message between them.
+func TestClearedRetainedMessage(t *testing.T) {
+	t.Parallel()
+	p, name, address := newPlace(t), "sql"+rand.Text(), servers.Shared(t, servers.Mosquitto)
+	host, port, _ := strings.Cut(address, ":")
+	publish := func(args ...string) {
+		args = append([]string{"-h", host, "-p", port, "-q", "1", "-r", "-t", name}, args...)
+		p.must(exec.Command(servers.Program(p, servers.Mosquitto, "mosquitto_pub"), args...).Run())
+	}
+	publish("-m", "on")
+	tokyo := time.Now().UTC().Add(9 * time.Hour)
+	p.must(p.start(fmt.Sprintf(`SET timezone = 'Asia/Tokyo';
+		CREATE TABLE q (at timestamp, v text) WITH (connector = 'mqtt', url = 'mqtt://%s', topic = '%s',
+			format = 'raw', time_column = 'at', at_least_once);
+		SELECT v, at BETWEEN '%s' AND '%s' AS recent FROM q`,
+		address, name, tokyo.Format(time.DateTime), tokyo.Add(time.Hour).Format(time.DateTime))))
+	p.await(p.printed, "v=on recent=true")
+	publish("-n")
+	publish("-m", "off")
+	p.await(p.printed, "v=on recent=true", "v=off recent=true")
+}
+
 func TestPartsOfStreams(t *testing.T) {
 	t.Parallel()
 	p, name := newPlace(t), "sql"+rand.Text()
