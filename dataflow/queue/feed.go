@@ -34,7 +34,27 @@ type feed struct {
 	taken     uint64
 	lastTime  time.Time // of the latest taken delivery
 	isPolling bool
+	commits   commits
 	err       error // that has ended the feed
+}
+
+// commits tell how far the sinks are. The engine acknowledges a commit while they still make their part of it, but
+// begins the next one only when they have.
+type commits struct {
+	durable  uint64 // the deliveries of the latest commit
+	written  uint64 // those of the one before, whose results the sinks have
+	isWanted bool   // the source has asked for another one
+}
+
+func (c *commits) add(taken uint64) { *c = commits{durable: taken, written: c.durable} }
+
+// urge reports whether to ask for a commit, so that the sinks are known to have the results of some deliveries.
+func (c *commits) urge(taken uint64) bool {
+	if c.isWanted || c.written >= taken {
+		return false
+	}
+	c.isWanted = true
+	return true
 }
 
 // cheapPatience is how long a message waits for its acknowledgement if the flow commits between checkpoints anyway.
@@ -45,8 +65,8 @@ func startFeed(reading context.Context, s *source, request Subscription, taken u
 	ctx, cancel := context.WithCancel(context.WithoutCancel(reading))
 	f := &feed{
 		queue: s.queue, site: s.site, maxWindow: s.window, maxBytes: s.bufferBytes(), taken: taken,
-		monitor: monitor{queue: s.queue, site: s.site},
-		cancel:  cancel, stopped: make(chan struct{}), changed: make(chan struct{}, 1),
+		monitor: monitor{queue: s.queue, site: s.site}, commits: commits{durable: taken, written: taken},
+		cancel: cancel, stopped: make(chan struct{}), changed: make(chan struct{}, 1),
 	}
 	f.defineGauges()
 	turn := s.turn
@@ -183,8 +203,8 @@ type news struct {
 	due         time.Time // of the next request for a commit, or zero
 }
 
-// take passes the queued deliveries to decode, and whether all earlier ones are acknowledged. Decode returns how many of
-// them the flow has taken, and whether the next one has to wait until it has no unacknowledged predecessor.
+// take passes the queued deliveries to decode, and whether all earlier ones are settled: acknowledged, and with their
+// results in the sinks. Decode returns how many of them the flow has taken, and whether the next one waits for that.
 func (f *feed) take(
 	isPolling bool, decode func(queued []Delivery, isSettled bool) (n int, isBlocked bool, err error),
 ) (news, error) {
@@ -197,7 +217,7 @@ func (f *feed) take(
 	var queued []Delivery
 	var isSettled, isBlocked bool
 	if s != nil {
-		queued, isSettled = s.inbox.queued, s.inbox.acked == s.inbox.taken()
+		queued, isSettled = s.inbox.queued, s.inbox.acked == f.taken && f.commits.written >= f.taken
 		isBlocked = s.inbox.isBlocked && !isSettled
 	}
 	f.mu.Unlock()
@@ -225,6 +245,7 @@ func (f *feed) take(
 		signal(s.hasRoom)
 	}
 	isUrgent, due := b.urge(now)
+	isUrgent = isUrgent || isBlocked && b.acked == f.taken && f.commits.urge(f.taken)
 	isHeld := b.isHeld() || isBlocked || n == 0 && b.isFull() // the wait for a commit is no quiet input either
 	return news{taken: n, isConnected: true, isUrgent: isUrgent, isHeld: isHeld, end: b.takeEnd(), due: due}, nil
 }
@@ -247,6 +268,10 @@ func (f *feed) await(ctx context.Context, due time.Time) error {
 func (f *feed) acknowledge(ctx context.Context, taken uint64) error {
 	f.mu.Lock()
 	s := f.session
+	f.commits.add(taken)
+	if s != nil && s.inbox.isBlocked {
+		signal(f.changed)
+	}
 	f.mu.Unlock()
 	if s == nil {
 		return nil

@@ -1,6 +1,7 @@
 package queue_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -209,4 +210,34 @@ func TestDriverLearnsFields(t *testing.T) {
 			b.t.Errorf("got the fields %q", got)
 		}
 	})
+}
+
+// A slowSink takes a second for each commit, unless the flow ends first.
+type slowSink struct{ dataflow.Sink[int] }
+
+func (s slowSink) Commit(ctx context.Context, token []byte) error {
+	select {
+	case <-time.After(time.Second):
+		return s.Sink.Commit(ctx, token)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// The engine acknowledges a commit while the sinks still make their part of it.
+func TestPredecessorsOfBadMessageReachSlowSink(t *testing.T) {
+	for name, pause := range map[string]time.Duration{"at once": 0, "during a commit": 10500 * time.Millisecond} {
+		t.Run(name, func(t *testing.T) {
+			onBench(t, &broker{}, func(b *bench) {
+				b.in.addNumbers(0, 10)
+				time.AfterFunc(pause, func() { b.in.add("bad", "{") })
+				b.start(define(dataflow.ExactlyOnce, func(g *dataflow.Graph) {
+					bodies := dataflow.Map(queue.ReadJSON(g, "in", b.in, once), "bodies", func(m number) int { return m.Body })
+					dataflow.Write(bodies, "out", dataflow.Sink[int](slowSink{b.out.Sink()}))
+				}))
+				wantText(b.t, b.wait(), `the message "bad"`)
+				b.wantOutput(numbers(0, 10))
+			})
+		})
+	}
 }

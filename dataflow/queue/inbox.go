@@ -40,7 +40,7 @@ type inbox struct {
 	nextWindow int // 0 unless the inbox retires
 	discarded  int
 
-	// isBlocked says that the first queued delivery will end the flow, once those before it are acknowledged.
+	// isBlocked says that the first queued delivery will end the flow, once those before it are settled.
 	isBlocked bool
 
 	ramp    ramp

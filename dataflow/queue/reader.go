@@ -91,8 +91,9 @@ func (r *reader) read(ctx context.Context, in intake, decode decoder) error {
 
 // decodeAll passes deliveries to the intake until it is full, and returns their number.
 //
-// A bad message that ends the flow is held back until those before it are acknowledged. Otherwise they would come again
-// with it at each start, and a broker may give them up after some deliveries.
+// A bad message that ends the flow is held back until those before it are settled. Otherwise they would come again with
+// it at each start, and a broker may give them up after some deliveries. Or the sinks would lack their results until
+// the next start.
 func (r *reader) decodeAll(
 	queued []Delivery, isSettled bool, in intake, decode decoder,
 ) (n int, isBlocked bool, err error) {
