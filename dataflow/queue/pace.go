@@ -24,6 +24,9 @@ const stallTime = 250 * time.Millisecond
 
 func (p *pace) acknowledged(outstanding int, isDrained bool, now time.Time) {
 	p.ackedAt, p.stalled, p.waiting = now, 0, 0
+	if p.limit > 0 { // a steady publisher may have feigned a lower one
+		p.limit = max(p.limit, outstanding)
+	}
 	if isDrained {
 		p.waiting = outstanding
 	}
