@@ -1,6 +1,7 @@
 package link
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
@@ -16,6 +17,7 @@ func TestString(t *testing.T) {
 		{"amqp://host", "ca.pem", "host:5671"},
 		{"amqp://user@[::1]:7/a%40b", "", "[::1]:7/a@b"},
 		{"amqp://host/%2F", "", "host:5672/"},
+		{"amqp://user@a:1,b, [::1]:3,[::2]/shop", "", "a:1,b:5672,[::1]:3,[::2]:5672/shop"},
 	} {
 		if got := (Server{Scheme: scheme, URL: c.url, CA: c.ca}).String(); got != c.want {
 			t.Errorf("%s is at %s, want %s", c.url, got, c.want)
@@ -27,8 +29,8 @@ func TestURLAsSecret(t *testing.T) {
 	t.Setenv("BROKER_URL", "amqps://user:hu%2Fsh,@host/shop")
 	s := Server{Scheme: scheme, URL: "env:BROKER_URL"}
 	got, err := s.resolve()
-	want := place{host: "host", port: scheme.TLSPort, path: "shop", user: "user", password: "hu/sh,", isTLS: true}
-	if err != nil || got != want || s.String() != "env:BROKER_URL" {
+	want := place{addresses: []string{"host:5671"}, path: "shop", user: "user", password: "hu/sh,", isTLS: true}
+	if err != nil || !reflect.DeepEqual(got, want) || s.String() != "env:BROKER_URL" {
 		t.Errorf("got %+v at %v, and the error %v; want %+v", got, s, err, want)
 	}
 	s.URL = "env:NO_BROKER_URL"
@@ -39,8 +41,10 @@ func TestURLAsSecret(t *testing.T) {
 
 func TestBadURLsAreRefusedAndNotShown(t *testing.T) {
 	for _, url := range []string{
-		"", "host:5672", "http://host", "amqp://", "amqp://a,b", "amqp://user:hush@host", "amqp://:hush@host",
+		"", "host:5672", "http://host", "amqp://", "amqp://a,", "amqp://user:hush@host", "amqp://:hush@host",
 		"amqp://user:hush%@host", "amqp://user:1/hush@host", "amqp://user:1#hush@host", "amqp://host?password=hush",
+		"amqp://a,user:hush@b", "amqp://a:hush,b", "amqp://a,amqp://user:hush@b", "amqp://a,amqp://b",
+		"amqp+sentinel://a/main",
 	} {
 		s := Server{Scheme: scheme, URL: url}
 		if _, err := s.parse(url); err == nil {
@@ -49,6 +53,19 @@ func TestBadURLsAreRefusedAndNotShown(t *testing.T) {
 		_, err := s.Dial(t.Context())
 		if !operator.IsPermanent(err) || strings.Contains(err.Error()+s.String(), "hush") {
 			t.Errorf("%q is shown as %v, with the error %v", url, s, err)
+		}
+	}
+}
+
+func TestSentinelURLs(t *testing.T) {
+	redis := Scheme{Name: "redis", Port: "6379", TLSPort: "6379", SentinelPort: "26379"}
+	for url, want := range map[string]string{
+		"redis+sentinel://a,b:7/main/2": "a:26379,b:7/main/2",
+		"rediss+sentinel://a/main":      "a:26379/main",
+		"redis://a,b":                   "an invalid URL",
+	} {
+		if got := (Server{Scheme: redis, URL: url}).String(); got != want {
+			t.Errorf("%s is at %s, want %s", url, got, want)
 		}
 	}
 }
