@@ -18,6 +18,9 @@ var proseReaders = map[string]string{
 	"client.isRefusedParameter": "PgBouncer",
 	"client.isStatementMode":    "PgBouncer",
 
+	// AMQP has no field for the type of a queue. With another wording, a source reads it in a way that suits all types.
+	"rabbitmq.checkType": "RabbitMQ",
+
 	// These work with any wording.
 	"bind.locate":          "takes the first line",
 	"cluster.Status":       "ends a sentence",

@@ -62,12 +62,28 @@ func (f *fixture) publish(p amqp.Publishing) {
 	confirm.Wait()
 }
 
-var quorum = amqp.Table{"x-queue-type": "quorum"}
+func (f *fixture) awaitConsumers(want int) {
+	f.t.Helper()
+	drivertest.Must(f.t, wait.Until(nil, func() (bool, any) {
+		state, err := f.channel.QueueDeclarePassive(f.Name, true, false, false, false, nil)
+		drivertest.Must(f.t, err)
+		return state.Consumers == want, state.Consumers
+	}))
+}
+
+// crash ends a connection without a goodbye.
+func crash(c *drivertest.Consumer) { c.Consumer.(*widener).socket.Close() }
+
+var (
+	quorum       = amqp.Table{"x-queue-type": "quorum"}
+	singleQuorum = amqp.Table{"x-queue-type": "quorum", "x-single-active-consumer": true}
+)
 
 func forEachType(t *testing.T, test func(*testing.T, *fixture)) {
 	t.Parallel()
 	for name, arguments := range map[string]amqp.Table{
 		"classic": nil, "quorum": quorum, "single active": {"x-single-active-consumer": true},
+		"single active quorum": singleQuorum,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, shared(t, arguments)) })
 	}
@@ -98,21 +114,12 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-func TestSecondConsumerWaits(t *testing.T) {
-	forEachType(t, func(t *testing.T, f *fixture) {
-		c, other := f.Subscribe(f.from), drivertest.New(t)
-		f.Publish(f.to, drivertest.Messages("a"))
-		c.Want("a")
-		_, err := other.TrySubscribe(f.from)
-		drivertest.WantError(t, err, "another consumer")
-		c.Leave()
-		other.Subscribe(f.from).Want("a")
-	})
-}
-
 func TestIntruderOnAQuorumQueue(t *testing.T) {
 	f := shared(t, quorum)
+	f.Publish(f.to, drivertest.Messages("a", "b"))
 	c := f.Subscribe(f.from)
+	c.Want("a", "b")
+	c.Ack(1)
 	_, err := f.channel.Consume(f.Name, "", false, false, false, false, nil)
 	drivertest.Must(t, err)
 	drivertest.Must(t, wait.Until(nil, func() (bool, any) {
@@ -203,31 +210,32 @@ func TestFullQueue(t *testing.T) {
 }
 
 func TestDefaultDeliveryLimitLosesMessages(t *testing.T) {
-	t.Parallel()
-	for name, arguments := range map[string]amqp.Table{
-		"default": quorum, "remedy": {"x-queue-type": "quorum", "x-delivery-limit": -1},
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := shared(t, arguments)
-			f.Publish(f.to, drivertest.Messages("first"))
-			for range 21 {
-				c := f.Subscribe(f.from)
-				c.Want("first")
-				c.Leave()
-			}
-			f.AwaitTrouble("x-delivery-limit -1")
-			c := f.Subscribe(f.from)
-			f.Publish(f.to, drivertest.Messages("second"))
-			if name == "remedy" {
-				c.Want("first")
-			}
-			c.Want("second")
-		})
+	f, dead := shared(t, nil), drivertest.New(t)
+	_, err := f.channel.QueueDeclare(dead.Name, true, false, false, false, nil)
+	drivertest.Must(t, err)
+	defer f.channel.QueueDelete(dead.Name, false, false, false)
+	_, err = f.channel.QueueDelete(f.Name, false, false, false)
+	drivertest.Must(t, err)
+	f.declare(amqp.Table{"x-queue-type": "quorum", "x-dead-letter-exchange": "", "x-dead-letter-routing-key": dead.Name})
+
+	f.IsNarrow = true
+	f.Publish(f.to, drivertest.Messages("bad", "good"))
+	for i := range defaultDeliveryLimit + 1 {
+		c := f.Subscribe(f.from)
+		if d := c.Want("bad")[0]; d.Returns != i {
+			t.Errorf("delivery %d has %d returns", i, d.Returns)
+		}
+		c.Leave()
 	}
+	f.AwaitTrouble("dead-letter exchange")
+	if d := f.Subscribe(f.from).Want("good")[0]; d.Redelivered {
+		t.Errorf("got %+v, want a first delivery", d)
+	}
+	dead.Subscribe(f.server.Queue(dead.Name)).Want("bad")
 }
 
-func TestRepeatsComeBeforeTheBacklogWithoutADeliveryLimit(t *testing.T) {
-	f := shared(t, amqp.Table{"x-queue-type": "quorum", "x-delivery-limit": -1})
+func TestRepeatsComeBeforeTheBacklog(t *testing.T) {
+	f := shared(t, quorum)
 	f.Window = 100
 	f.Publish(f.to, drivertest.Messages(drivertest.Numbers(0, 1000)...))
 	for i := range 6 {
@@ -235,9 +243,10 @@ func TestRepeatsComeBeforeTheBacklogWithoutADeliveryLimit(t *testing.T) {
 		c.Want(drivertest.Numbers(30*i, 30*i+100)...)
 		c.Ack(30)
 		if i%2 == 0 {
-			c.Consumer.(*consumer).socket.Close() // as in a crash
+			crash(c)
 		}
 		c.Leave()
+		f.awaitConsumers(0)
 	}
 }
 

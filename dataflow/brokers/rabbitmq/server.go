@@ -22,8 +22,9 @@ import (
 
 // A Server says how to reach RabbitMQ. As a field of a flow's parameters it becomes flags.
 type Server struct {
-	// URL has the virtual host as its path. The scheme amqps demands TLS.
-	URL string `help:"amqp://HOST:PORT/VHOST, or amqps:// for TLS, or env:NAME or @FILE" default:"amqp://localhost"`
+	// URL has the virtual host as its path. The scheme amqps demands TLS. The nodes of a cluster are separated by
+	// commas, as in amqp://a,b:5673/shop.
+	URL string `help:"amqp://HOST:PORT,HOST:PORT/VHOST, or amqps:// for TLS, or env:NAME or @FILE" default:"amqp://localhost"`
 
 	// Without User and Password, the client logs in by its certificate if it has one, and otherwise as guest.
 	User     string     `help:"user; guest by default"`
@@ -59,44 +60,38 @@ type connection struct {
 	closed  chan *amqp.Error // gets why the channel was closed
 }
 
-// connect logs in, opens a channel, and calls prepare.
+// connect logs in to a node, opens a channel, and calls prepare.
 func (s Server) connect(ctx context.Context, prepare func(*connection) error) (*connection, error) {
-	socket, err := s.link().Dial(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var login amqp.Authentication
-	switch {
-	case socket.User != "" || socket.Password != "":
-		login = &amqp.PlainAuth{Username: cmp.Or(socket.User, "guest"), Password: socket.Password}
-	case s.Cert != "":
-		login = &amqp.ExternalAuth{}
-	default:
-		login = &amqp.PlainAuth{Username: "guest", Password: "guest"}
-	}
-	c := &connection{socket: socket}
-	err = c.do(ctx, func() (err error) {
+	var c *connection
+	_, err := s.link().Connect(ctx, func(socket *link.Conn) (err error) {
+		c = &connection{socket: socket}
 		c.client, err = amqp.Open(socket, amqp.Config{
-			SASL: []amqp.Authentication{login}, Vhost: cmp.Or(socket.Path, "/"), Heartbeat: heartbeat, Locale: "en_US",
-			Properties: amqp.Table{"product": "Flyball"},
+			SASL: []amqp.Authentication{s.loginOf(socket)}, Vhost: cmp.Or(socket.Path, "/"), Heartbeat: heartbeat,
+			Locale: "en_US", Properties: amqp.Table{"product": "Flyball"},
 		})
-		return err
+		if err == nil {
+			err = c.openChannel()
+		}
+		return c.explain(err)
 	})
 	if err != nil {
-		socket.Close()
 		return nil, err
 	}
-	err = c.do(ctx, func() error {
-		if err := c.openChannel(); err != nil {
-			return err
-		}
-		return prepare(c)
-	})
-	if err != nil {
+	if err := c.do(ctx, func() error { return prepare(c) }); err != nil {
 		c.Close()
 		return nil, err
 	}
 	return c, nil
+}
+
+func (s Server) loginOf(socket *link.Conn) amqp.Authentication {
+	switch {
+	case socket.User != "" || socket.Password != "":
+		return &amqp.PlainAuth{Username: cmp.Or(socket.User, "guest"), Password: socket.Password}
+	case s.Cert != "":
+		return &amqp.ExternalAuth{}
+	}
+	return &amqp.PlainAuth{Username: "guest", Password: "guest"}
 }
 
 // probe calls check on a connection of its own.

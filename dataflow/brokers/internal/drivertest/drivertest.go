@@ -24,6 +24,9 @@ import (
 type Step struct {
 	Name   string // of its subscription
 	Window int
+	Fields []string
+	// IsNarrow keeps [Consumer.Take] from widening the window of a [queue.Widener].
+	IsNarrow bool
 
 	t         testing.TB
 	isResumed bool
@@ -107,14 +110,16 @@ type Consumer struct {
 
 	step     *Step
 	receipts []any
+	isWide   bool
 }
 
 // TrySubscribe subscribes. After a success, later calls resume.
 func (s *Step) TrySubscribe(q queue.Queue) (*Consumer, error) {
 	ctx, cancel := context.WithCancel(s.context())
 	defer cancel()
-	request := queue.Subscription{Name: s.Name, IsResumed: s.isResumed, Window: s.Window, Site: s.Site()}
-	c, err := q.Subscribe(ctx, request)
+	c, err := q.Subscribe(ctx, queue.Subscription{
+		Name: s.Name, IsResumed: s.isResumed, Window: s.Window, Fields: s.Fields, Site: s.Site(),
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -144,6 +149,10 @@ func (c *Consumer) Take(n int) (all []queue.Delivery) {
 			c.step.t.Fatalf("after %d of %d messages: %v", len(all), n, err)
 		}
 		all = append(all, deliveries...)
+		if w, ok := c.Consumer.(queue.Widener); ok && len(all) > 0 && !c.isWide && !c.step.IsNarrow {
+			Must(c.step.t, w.Widen(ctx, c.step.Window))
+			c.isWide = true
+		}
 	}
 	for _, d := range all {
 		c.receipts = append(c.receipts, d.Receipt)
