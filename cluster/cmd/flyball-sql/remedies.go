@@ -118,6 +118,7 @@ var phrases = []struct{ inGo, inSQL string }{
 	{"option Window", "option window"},
 	{"option MaxBehind", "option disorder"},
 	{"use the option queue.ConsumersDeduplicate", "set consumers_deduplicate = true"},
+	{"Stream.Field", "the option field"},
 	{"with Topics.Unsubscribe", "with the option unsubscribe"},
 
 	// MySQL and SQLite.

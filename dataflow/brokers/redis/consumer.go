@@ -11,8 +11,10 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
+	"github.com/flyball-stream/flyball/dataflow/internal/trouble"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/queue"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // lease is how long an entry may be idle before the source claims it from another consumer of the group.
@@ -28,15 +30,19 @@ type consumer struct {
 	group, name      string
 	site             operator.Site
 	terms            queue.Terms
+	fields           []string    // see [queue.Subscription.Fields]
 	reading, calling *connection // for Receive, and for the other methods
+	history          *history
+	troubles         trouble.Set
 
 	// Only Receive uses these.
-	last, target string // while last is before target, it reads pending entries
-	repeatsUpTo  string // the group had delivered the entries up to it before
-	claimAt      time.Time
-	claimAfter   string // where the search for idle entries goes on
-	removed      int64  // the entries that had left the stream at the latest loss
-	deletedID    string // the greatest ID that XDEL had removed then
+	last, target  string // while last is before target, it reads pending entries
+	repeatsUpTo   string // the group had delivered the entries up to it before
+	claimAt       time.Time
+	claimAfter    string // where the search for idle entries goes on
+	removed       int64  // the entries that had left the stream at the latest loss
+	deletedID     string // the greatest ID that XDEL had removed then
+	correctsCount bool   // the server miscounts the entries that a group has passed
 
 	mu   sync.Mutex
 	held map[string]bool // received and not acknowledged
@@ -48,16 +54,23 @@ func (s Stream) Subscribe(ctx context.Context, sub queue.Subscription) (_ queue.
 		return nil, operator.Permanent(errors.New("want the key of a stream"))
 	}
 	c := &consumer{
-		stream: s, group: cmp.Or(s.group, sub.Name), name: sub.Name, site: sub.Site, terms: queue.Terms{Lease: lease},
+		stream: s, group: cmp.Or(s.group, sub.Name), name: sub.Name, site: sub.Site, fields: sub.Fields,
+		terms: queue.Terms{Lease: lease, CanPause: true}, history: historyOf(s.key, sub.Name),
 		last: noID, claimAfter: noID, held: map[string]bool{},
 	}
-	if c.reading, err = s.server.connect(ctx); err != nil {
+	// Both connections go to one server. Another could have other entries under the IDs that are acknowledged.
+	p, err := s.server.findPrimary(ctx)
+	if err != nil {
 		return nil, err
 	}
-	if c.calling, err = s.server.connect(ctx); err != nil {
+	if c.reading, err = p.connect(ctx); err != nil {
+		return nil, err
+	}
+	if c.calling, err = p.connect(ctx); err != nil {
 		c.reading.Close()
 		return nil, err
 	}
+	p.watch(c.reading, c.calling)
 	if err := c.calling.do(ctx, func() error { return c.join(ctx, sub.IsResumed) }); err != nil {
 		c.Close()
 		return nil, err
@@ -66,6 +79,12 @@ func (s Stream) Subscribe(ctx context.Context, sub queue.Subscription) (_ queue.
 }
 
 func (c *consumer) join(ctx context.Context, isResumed bool) error {
+	facts, err := c.calling.hello(ctx)
+	if err != nil && !isAnswer(err) || goredis.IsAuthError(err) { // a proxy may lack the command
+		return err
+	}
+	c.correctsCount = majorOf(facts["version"]) == 7
+
 	key := c.stream.key
 	// Entries that have left the stream before the group exists are no loss.
 	before := &goredis.XInfoStream{}
@@ -88,6 +107,7 @@ func (c *consumer) join(ctx context.Context, isResumed bool) error {
 		fallthrough
 	default:
 		c.removed, c.deletedID = removed, before.MaxDeletedEntryID
+		c.history.update(func() { c.history.mark, c.history.committed = mark{}, noID })
 	}
 
 	pending, err := c.calling.XPending(ctx, key, c.group).Result()
@@ -134,7 +154,9 @@ func (c *consumer) Receive(ctx context.Context, limit int) (deliveries []queue.D
 func (c *consumer) hold(entries []goredis.XMessage) []queue.Delivery {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	deliveries, flat := make([]queue.Delivery, 0, len(entries)), int64(0)
+	deliveries := make([]queue.Delivery, 0, len(entries))
+	var flat, unmatched int64
+	var example map[string]string
 	for _, entry := range entries {
 		if c.held[entry.ID] {
 			continue
@@ -143,11 +165,21 @@ func (c *consumer) hold(entries []goredis.XMessage) []queue.Delivery {
 		if isFlat {
 			flat++
 		}
+		if isFlat && c.fields != nil && !hasAny(d.Header, c.fields) {
+			unmatched, example = unmatched+1, d.Header
+		}
 		d.Redelivered, c.held[entry.ID] = !isBefore(c.repeatsUpTo, entry.ID), true
 		deliveries = append(deliveries, d)
 	}
 	if flat > 0 {
 		c.site.Count("flat_entries", flat)
+	}
+	if unmatched > 0 {
+		c.site.Count("unmatched_entries", unmatched)
+		c.troubles.Renew(c.site, "unmatched",
+			fmt.Sprintf("%v has entries with neither the field %q nor any that the flow reads, so their records are "+
+				"empty; one has the fields %s", c.stream, c.stream.field, namesOf(example)),
+			"name the field that has the body with "+remedy.Say("Stream.Field"))
 	}
 	return deliveries
 }
@@ -196,6 +228,9 @@ func (c *consumer) readNew(ctx context.Context, limit int) ([]goredis.XMessage, 
 	if len(entries) > 0 {
 		reached = entries[len(entries)-1].ID
 	}
+	if err := c.setMark(ctx, stream.Val(), group, len(entries), reached); err != nil {
+		return nil, err
+	}
 	switch {
 	case isBefore(group.LastDeliveredID, c.last):
 		return nil, fmt.Errorf("the group %q was set back", c.group)
@@ -211,28 +246,6 @@ func (c *consumer) readNew(ctx context.Context, limit int) ([]goredis.XMessage, 
 	return nil, ignoreNil(c.reading.XRead(ctx, wait).Err())
 }
 
-// countSkipped counts entries that have left the stream before the group has read them. For those of XDEL, Redis tells
-// only that there are some.
-func (c *consumer) countSkipped(s *goredis.XInfoStream, g goredis.XInfoGroup) {
-	var n int64
-	isBehind := s.Length == 0 || isBefore(g.LastDeliveredID, s.FirstEntry.ID)
-	if isCounted := g.EntriesRead > 0 || g.LastDeliveredID == noID; isBehind && isCounted {
-		removed := s.EntriesAdded - s.Length
-		n, c.removed = removed-max(g.EntriesRead, c.removed), removed
-	}
-	if isBefore(g.LastDeliveredID, s.MaxDeletedEntryID) && s.MaxDeletedEntryID != c.deletedID {
-		n, c.deletedID = max(n, 1), s.MaxDeletedEntryID
-	}
-	c.countLost(n)
-}
-
-func (c *consumer) countLost(n int64) {
-	if n > 0 {
-		c.site.LeaveOut("trimmed", n,
-			"entries were trimmed or deleted before the flow had them; keep more of the stream")
-	}
-}
-
 // readPending returns the next entries that are pending under the consumer's name.
 func (c *consumer) readPending(ctx context.Context, limit int) ([]goredis.XMessage, error) {
 	read := c.reading.XReadGroup(ctx, c.request(c.last, limit))
@@ -245,19 +258,31 @@ func (c *consumer) readPending(ctx context.Context, limit int) ([]goredis.XMessa
 		return nil, nil
 	}
 	c.last = entries[len(entries)-1].ID
-	var lost []string
+	var lost, committed []string
 	entries = slices.DeleteFunc(entries, func(e goredis.XMessage) bool {
-		if len(e.Values) == 0 && !c.holds(e.ID) {
+		switch {
+		case len(e.Values) > 0, c.holds(e.ID):
+		case c.history.isCommitted(e.ID):
+			committed = append(committed, e.ID)
+		default:
 			lost = append(lost, e.ID)
 		}
 		return len(e.Values) == 0
 	})
-	if len(lost) == 0 {
-		return entries, nil
+	if _, err := c.dismiss(ctx, committed); err != nil {
+		return nil, err
 	}
-	n, err := c.reading.XAck(ctx, c.stream.key, c.group, lost...).Result()
+	n, err := c.dismiss(ctx, lost)
 	c.countLost(n)
 	return entries, err
+}
+
+// dismiss acknowledges entries that have left the stream, and returns how many of them were pending.
+func (c *consumer) dismiss(ctx context.Context, ids []string) (int64, error) {
+	if len(ids) == 0 {
+		return 0, nil
+	}
+	return c.reading.XAck(ctx, c.stream.key, c.group, ids...).Result()
 }
 
 func (c *consumer) holds(id string) bool {
@@ -317,6 +342,9 @@ func idsOf(receipts []any) []string {
 
 func (c *consumer) Acknowledge(ctx context.Context, receipts []any) error {
 	ids := idsOf(receipts)
+	if last := ids[len(ids)-1]; c.stream.group == "" && !c.history.isCommitted(last) {
+		c.history.update(func() { c.history.committed = last })
+	}
 	err := c.calling.do(ctx, func() error { return c.calling.XAck(ctx, c.stream.key, c.group, ids...).Err() })
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -359,4 +387,7 @@ func (c *consumer) Backlog(ctx context.Context) (int64, error) {
 	return group.Lag + max(0, group.Pending-int64(len(c.held))), nil
 }
 
-func (c *consumer) Close() error { return errors.Join(c.reading.Close(), c.calling.Close()) }
+func (c *consumer) Close() error {
+	c.troubles.EndAll()
+	return errors.Join(c.reading.Close(), c.calling.Close())
+}

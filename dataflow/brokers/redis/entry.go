@@ -53,6 +53,26 @@ func (s Stream) deliveryOf(entry goredis.XMessage) (d queue.Delivery, isFlat boo
 	return d, isFlat
 }
 
+// hasAny reports whether fields have one of some names. Like the decoders of JSON, it ignores case.
+func hasAny(fields map[string]string, names []string) bool {
+	for field := range fields {
+		if slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, field) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// namesOf lists the first names of some fields for a warning.
+func namesOf(fields map[string]string) string {
+	const most = 10
+	names := slices.Sorted(maps.Keys(fields))
+	if len(names) > most {
+		return fmt.Sprintf("%.40q and %d more", names[:most], len(names)-most)
+	}
+	return fmt.Sprintf("%.40q", names)
+}
+
 // objectOf returns fields as a JSON object. Unlike package json it leaves bytes that are not UTF-8 as they are, so the
 // source's format decides about them.
 func objectOf(fields map[string]string) []byte {

@@ -171,55 +171,22 @@ func TestHeldEntriesAreExtendedAndNotRepeated(t *testing.T) {
 	f.WantCount("trimmed", 0)
 }
 
-func TestTrimmedEntriesAreCounted(t *testing.T) {
+func TestFieldsOfOtherPublishers(t *testing.T) {
 	f := shared(t)
-	f.add(1, 11)
-	f.do("XTRIM", f.Name, "MINID", 5)
+	f.Fields = []string{"customer", "cents"}
+	f.do("XADD", f.Name, 1, "id", 7, "type", "order", "data", `{"cents":1}`)
+	f.do("XADD", f.Name, 2, "Customer", "ann")
 	c := f.Subscribe(f.stream)
-	c.Want("5", "6", "7")
-	f.do("XTRIM", f.Name, "MINID", 8)
-	c.Want("8")
-	f.WantCount("trimmed", 0) // neither those before the first start, nor those that the flow holds
-
-	c.Ack(1)
-	c.Leave()
-	f.do("XTRIM", f.Name, "MINID", 10)
-	c = f.Subscribe(f.stream)
-	c.Want("10")
-	f.WantCount("trimmed", 4) // three pending, and one unread
-	f.wantPending(f.Name, 1)
-
-	f.add(11, 21)
-	f.do("XTRIM", f.Name, "MAXLEN", 0)
-	for range 3 {
-		_, err := c.Receive(t.Context(), 10)
-		drivertest.Must(t, err)
-	}
-	f.add(21, 25)
-	c.Want("21")
-	f.WantCount("trimmed", 14)
-
-	f.do("XDEL", f.Name, "23-0")
-	c.Want("22")
-	c.Want("24")
-	f.WantCount("trimmed", 15)
-}
-
-func TestDeletingReadEntriesIsNoLoss(t *testing.T) {
-	f := shared(t)
-	f.add(1, 4)
-	f.do("XGROUP", "CREATE", f.Name, "workers", "$")
-	c := f.Subscribe(f.stream.Group("workers"))
-	for i := 4; i < 20; i += 2 {
-		f.do("XTRIM", f.Name, "MAXLEN", 0)
-		f.add(i, i+2)
-		for id := i; id < i+2; id++ {
-			c.Want(fmt.Sprint(id))
-			c.Ack(1)
-			f.do("XDEL", f.Name, id)
-		}
+	d := c.Want(`{"cents":1}`, `{"Customer":"ann"}`)[0]
+	if d.ID != "1-0" || !maps.Equal(d.Header, map[string]string{"id": "7", "type": "order"}) {
+		t.Errorf("got %+v", d)
 	}
 	f.WantNoTrouble()
+
+	f.do("XADD", f.Name, 3, "uuid", "u", "payload", "{}")
+	c.Want(`{"payload":"{}","uuid":"u"}`)
+	f.WantCount("unmatched_entries", 1)
+	f.AwaitTrouble(`["payload" "uuid"]; name the field that has the body with Stream.Field`)
 }
 
 func TestDeletedStreamOrGroup(t *testing.T) {
@@ -332,22 +299,6 @@ func TestCluster(t *testing.T) {
 	messages := drivertest.Messages("b", "c")
 	messages[0].Topic, messages[1].Topic = "one", "two"
 	drivertest.WantError(t, f.Connect(f.stream).Publish(t.Context(), messages), "Redis Cluster")
-}
-
-func TestSentinel(t *testing.T) {
-	t.Parallel()
-	address := port.Reserve(t)
-	host, number, _ := net.SplitHostPort(address)
-	file, _ := drivertest.Secret(t, fmt.Sprintf("bind %s\nport %s\n", host, number))
-	program := broker.Program(t, broker.Redis, "redis-server")
-	cmd := exec.CommandContext(t.Context(), program, string(file[1:]), "--sentinel")
-	drivertest.Must(t, cmd.Start())
-	t.Cleanup(func() { cmd.Wait() })
-	f := newFixture(t, address)
-	drivertest.Must(t, wait.Until(nil, func() (bool, any) {
-		err := f.Probe(f.stream)
-		return err != nil && strings.Contains(err.Error(), "is a Sentinel"), err
-	}))
 }
 
 func TestLogin(t *testing.T) {

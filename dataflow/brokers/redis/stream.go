@@ -104,10 +104,15 @@ func (s Stream) Reserved(name string) string {
 
 // Connect connects a publisher.
 func (s Stream) Connect(ctx context.Context, _ operator.Site) (queue.Publisher, error) {
-	c, err := s.server.connect(ctx)
+	p, err := s.server.findPrimary(ctx)
 	if err != nil {
 		return nil, err
 	}
+	c, err := p.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p.watch(c)
 	if err := c.do(ctx, func() error { return c.Ping(ctx).Err() }); err != nil {
 		c.Close()
 		return nil, err
