@@ -25,7 +25,7 @@ import (
 
 // A Server says how to reach a broker. As a field of a flow's parameters it becomes flags.
 type Server struct {
-	URL      string     `help:"mqtt://HOST:PORT, or mqtts:// for TLS, or env:NAME or @FILE" default:"mqtt://localhost"`
+	URL      string     `help:"mqtt://HOST:PORT,HOST:PORT, or mqtts:// for TLS, or env:NAME or @FILE" default:"mqtt://localhost"`
 	User     string     `help:"user"`
 	Password secret.Ref `help:"password, as env:NAME or @FILE"`
 
@@ -57,16 +57,15 @@ func (s Server) expiry() uint32 {
 
 // connect completes a request with the login, and sends it.
 func (s Server) connect(ctx context.Context, request *packets.Connect) (*connection, error) {
-	socket, err := s.link().Dial(ctx)
-	if err != nil {
-		return nil, err
-	}
 	request.ProtocolName, request.ProtocolVersion, request.KeepAlive = "MQTT", 5, keepAlive
-	request.Username, request.UsernameFlag = socket.User, socket.User != ""
-	request.Password, request.PasswordFlag = []byte(socket.Password), socket.Password != ""
-	c := newConnection(socket)
-	if err := socket.Do(ctx, func() error { return c.greet(request) }); err != nil {
-		socket.Close()
+	var c *connection
+	_, err := s.link().Connect(ctx, func(socket *link.Conn) error {
+		request.Username, request.UsernameFlag = socket.User, socket.User != ""
+		request.Password, request.PasswordFlag = []byte(socket.Password), socket.Password != ""
+		c = newConnection(socket)
+		return c.greet(request)
+	})
+	if err != nil {
 		return nil, err
 	}
 	go c.read()
