@@ -12,7 +12,9 @@ import (
 
 // A natsClient has a stream with one subject for each name.
 type natsClient struct {
-	js jetstream.JetStream
+	js        jetstream.JetStream
+	replicas  int // of its streams, or 0 for the default
+	retention jetstream.RetentionPolicy
 }
 
 // A natsQueueClient reads each stream through a durable consumer.
@@ -32,7 +34,7 @@ func connectNATS(ctx context.Context, address string) (natsClient, error) {
 	if err != nil {
 		conn.Close()
 	}
-	return natsClient{js}, err
+	return natsClient{js: js}, err
 }
 
 func dialNATS(ctx context.Context, address string) (client, error) { return connectNATS(ctx, address) }
@@ -42,8 +44,22 @@ func dialNATSQueue(ctx context.Context, address string) (client, error) {
 	return natsQueueClient{c}, err
 }
 
+func dialReplicatedNATS(ctx context.Context, address string) (client, error) {
+	c, err := connectNATS(ctx, address)
+	c.replicas = 3
+	return c, err
+}
+
+func dialReplicatedNATSQueue(ctx context.Context, address string) (client, error) {
+	c, err := connectNATS(ctx, address)
+	c.replicas, c.retention = 3, jetstream.WorkQueuePolicy
+	return natsQueueClient{c}, err
+}
+
 func (c natsClient) declare(ctx context.Context, name string, _ bool) error {
-	_, err := c.js.CreateStream(ctx, jetstream.StreamConfig{Name: name, Subjects: []string{name}, Duplicates: time.Hour})
+	_, err := c.js.CreateStream(ctx, jetstream.StreamConfig{
+		Name: name, Subjects: []string{name}, Duplicates: time.Hour, Replicas: c.replicas, Retention: c.retention,
+	})
 	return err
 }
 

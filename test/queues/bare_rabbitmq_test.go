@@ -12,11 +12,20 @@ import (
 
 // A rabbitClient has a durable queue for each name.
 type rabbitClient struct {
-	conn    *amqp.Connection
-	channel *amqp.Channel
+	conn      *amqp.Connection
+	channel   *amqp.Channel
+	arguments amqp.Table // of its queues
 }
 
 func dialRabbitMQ(_ context.Context, address string) (client, error) {
+	return connectRabbitMQ(address, nil)
+}
+
+func dialQuorumQueues(_ context.Context, address string) (client, error) {
+	return connectRabbitMQ(address, amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum})
+}
+
+func connectRabbitMQ(address string, arguments amqp.Table) (client, error) {
 	conn, err := amqp.Dial("amqp://guest:guest@" + address + "/?heartbeat=600")
 	if err != nil {
 		return nil, err
@@ -28,11 +37,11 @@ func dialRabbitMQ(_ context.Context, address string) (client, error) {
 	if err != nil {
 		conn.Close()
 	}
-	return rabbitClient{conn, channel}, err
+	return rabbitClient{conn, channel, arguments}, err
 }
 
 func (c rabbitClient) declare(_ context.Context, name string, _ bool) error {
-	_, err := c.channel.QueueDeclare(name, true, false, false, false, nil)
+	_, err := c.channel.QueueDeclare(name, true, false, false, false, c.arguments)
 	return err
 }
 

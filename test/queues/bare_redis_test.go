@@ -5,9 +5,13 @@ package queues
 import (
 	"context"
 	"fmt"
+	"net"
+	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/flyball-stream/flyball/test/kit/broker"
 )
 
 // A redisClient has a stream for each name. The fields of an entry other than its body are its header.
@@ -16,12 +20,38 @@ type redisClient struct{ db *redis.Client }
 const redisBody, redisID = "data", "message-id"
 
 func dialRedis(ctx context.Context, address string) (client, error) {
-	db := redis.NewClient(&redis.Options{Addr: address, MaxRetries: -1, ReadTimeout: 3 * time.Minute})
+	db := redis.NewClient(&redis.Options{Addr: address, PoolSize: 1, MaxRetries: -1, ReadTimeout: 3 * time.Minute})
 	err := db.Ping(ctx).Err()
 	if err != nil {
 		db.Close()
 	}
 	return redisClient{db}, err
+}
+
+// A replicatedRedisClient also waits until the replica has its messages, unless that is down.
+type replicatedRedisClient struct{ redisClient }
+
+// dialSentinel connects to the primary that a Sentinel names.
+func dialSentinel(ctx context.Context, address string) (client, error) {
+	sentinel := redis.NewSentinelClient(&redis.Options{Addr: address, MaxRetries: -1, DialerRetries: 1})
+	defer sentinel.Close()
+	primary, err := sentinel.GetMasterAddrByName(ctx, broker.MasterName).Result()
+	if err != nil {
+		return nil, err
+	}
+	c, err := dialRedis(ctx, net.JoinHostPort(primary[0], primary[1]))
+	return replicatedRedisClient{c.(redisClient)}, err
+}
+
+func (c replicatedRedisClient) publish(ctx context.Context, name string, messages []message) error {
+	if err := c.redisClient.publish(ctx, name, messages); err != nil {
+		return err
+	}
+	info, err := c.db.Info(ctx, "replication").Result()
+	if err != nil {
+		return err
+	}
+	return c.db.Do(ctx, "WAIT", strings.Count(info, "state=online"), 0).Err()
 }
 
 func (c redisClient) declare(ctx context.Context, name string, isForFlow bool) error {

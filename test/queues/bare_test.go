@@ -47,6 +47,7 @@ type oracle struct {
 	*connector
 	t      testing.TB
 	client client
+	resent int // messages that the broker may have got twice
 }
 
 // newOracle declares a place with new names, for the time of the test.
@@ -55,8 +56,8 @@ func newOracle(t testing.TB, c *connector, address string) *oracle {
 	name := "suite-" + strings.ToLower(rand.Text()[:10])
 	o := &oracle{place: place{c.name, address, name + "-in", name + "-out"}, connector: c, t: t}
 	o.connect()
-	o.must(o.client.declare(t.Context(), o.In, true))
-	o.must(o.client.declare(t.Context(), o.Out, false))
+	o.do(func(ctx context.Context) error { return o.client.declare(ctx, o.In, true) })
+	o.do(func(ctx context.Context) error { return o.client.declare(ctx, o.Out, false) })
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
@@ -77,40 +78,85 @@ func (o *oracle) must(err error) {
 	}
 }
 
+// do makes a call of the client. A cluster may be electing a leader at any time, and may then drop a request, so the
+// call is repeated there on new connections.
+func (o *oracle) do(call func(context.Context) error) {
+	o.t.Helper()
+	if o.startNodes == nil {
+		o.must(call(o.t.Context()))
+		return
+	}
+	o.persist("an answer to the bare client", func(ctx context.Context) error {
+		err := call(ctx)
+		if err != nil {
+			o.connect()
+		}
+		return err
+	})
+}
+
+// persist repeats a call until it succeeds. Its time limit doubles whenever it was too short.
+func (o *oracle) persist(goal string, call func(context.Context) error) {
+	o.t.Helper()
+	limit := 2 * time.Second
+	until(o.t, nil, goal, func() (bool, any) {
+		ctx, cancel := context.WithTimeout(o.t.Context(), limit)
+		defer cancel()
+		err := call(ctx)
+		if err != nil && ctx.Err() != nil {
+			if limit *= 2; limit > 5*time.Minute {
+				o.t.Fatalf("wait for %s: %v", goal, err)
+			}
+		}
+		return err == nil, err
+	})
+}
+
 // connect replaces the client. It waits for a server that listens and is not ready yet.
 func (o *oracle) connect() {
 	o.t.Helper()
 	if o.client != nil {
 		o.client.close()
 	}
-	until(o.t, nil, "the server", func() (bool, any) {
-		c, err := o.dial(o.t.Context(), o.Address)
+	o.persist("the server", func(ctx context.Context) error {
+		c, err := o.dial(ctx, o.Address)
 		if err == nil {
 			o.client = c
 		}
-		return err == nil, err
+		return err
 	})
 }
 
 // shortenLease is for tests in which messages come again, if the broker lets them choose when.
 func (o *oracle) shortenLease() {
 	o.t.Helper()
-	if c, ok := o.client.(natsQueueClient); ok {
-		o.must(c.setLease(o.t.Context(), o.In, o.lease))
+	if _, ok := o.client.(natsQueueClient); ok {
+		o.do(func(ctx context.Context) error { return o.client.(natsQueueClient).setLease(ctx, o.In, o.lease) })
 	}
 }
 
 // send publishes messages to the input.
 func (o *oracle) send(messages ...message) {
 	o.t.Helper()
-	o.must(o.client.publish(o.t.Context(), o.In, messages))
+	o.sendTo(o.In, messages)
+}
+
+func (o *oracle) sendTo(name string, messages []message) {
+	o.t.Helper()
+	o.do(func(ctx context.Context) error {
+		err := o.client.publish(ctx, name, messages)
+		if err != nil {
+			o.resent += len(messages)
+		}
+		return err
+	})
 }
 
 // fill publishes the events from one number up to another, each with a padding of some bytes.
 func (o *oracle) fill(name string, from, to int64, padding int) {
 	o.t.Helper()
 	for chunk := int64(min(1000, 1+(4<<20)/(1+padding))); from < to; from += chunk {
-		o.must(o.client.publish(o.t.Context(), name, events(from, min(from+chunk, to), padding)))
+		o.sendTo(name, events(from, min(from+chunk, to), padding))
 	}
 }
 
@@ -118,7 +164,7 @@ func (o *oracle) fill(name string, from, to int64, padding int) {
 func (o *oracle) output() (all []message) {
 	o.t.Helper()
 	const end = `"end"`
-	o.must(o.client.publish(o.t.Context(), o.Out, []message{{ID: "end", Body: []byte(end)}}))
+	o.sendTo(o.Out, []message{{ID: "end", Body: []byte(end)}})
 	o.must(o.client.consume(o.t.Context(), o.Out, func(m message) bool {
 		all = append(all, m)
 		return string(m.Body) != end

@@ -16,13 +16,21 @@ import (
 
 var benchMessages = flag.Int64("messages", 200_000, "the backlog of each turn of BenchmarkRead")
 
+// leastRatio is the rate that a flow should reach, as a part of that of a bare consumer.
+const leastRatio = 0.7
+
 // BenchmarkRead reads equal backlogs with a flow and with a bare consumer, in turns. Both decode each body in the same
 // way, and the flow has its default settings and a state directory. It reports the median ratio of their rates, with
 // the lowest and the highest. test/measure/results reads its log.
 func BenchmarkRead(b *testing.B) {
-	for _, c := range connectors {
+	for _, c := range slices.Concat(connectors, natsClusters) {
 		b.Run(c.name, func(b *testing.B) {
-			address := broker.Shared(b, c.kind)
+			var address string
+			if c.startNodes != nil {
+				address = c.startNodes(b).address()
+			} else {
+				address = broker.Shared(b, c.kind)
+			}
 			var ratios, ours, bare []float64
 			for b.Loop() {
 				o := newOracle(b, c, address)
@@ -42,7 +50,7 @@ func BenchmarkRead(b *testing.B) {
 			b.ReportMetric(median(ratios), "ratio")
 			b.ReportMetric(slices.Min(ratios), "ratio-min")
 			b.ReportMetric(slices.Max(ratios), "ratio-max")
-			b.ReportMetric(c.bar, "ratio-wanted")
+			b.ReportMetric(leastRatio, "ratio-wanted")
 		})
 	}
 }

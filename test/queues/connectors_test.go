@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -24,53 +25,63 @@ import (
 type connector struct {
 	name   string
 	kind   broker.Kind
-	dial   func(ctx context.Context, address string) (client, error)
+	dial   dialer
 	queue  func(place) queue.Queue // nil for the source that reads by sequence
 	target func(place) queue.Target
 
 	lease        time.Duration // after which the broker gives up a silent consumer
-	bar          float64       // the least rate, as a part of that of a bare consumer
 	reorders     bool          // repeats may come behind newer messages
 	hidesBacklog bool          // the broker does not count waiting messages
 	startsSlowly bool          // the server takes many seconds
 	needsStop    bool          // the server loses messages if it is killed
+
+	startNodes       func(testing.TB) nodes // nil for a single server
+	limitsDeliveries bool                   // the broker drops a message beyond the deliveryLimit
 }
+
+// A dialer connects a bare client.
+type dialer func(ctx context.Context, address string) (client, error)
 
 var connectors = []*connector{
 	{
-		name: "nats-stream", kind: broker.NATS, dial: dialNATS, lease: 15 * time.Second, bar: 0.7,
+		name: "nats-stream", kind: broker.NATS, dial: dialNATS, lease: 15 * time.Second,
 		target: func(p place) queue.Target { return p.nats().Subject(p.Out) },
 	},
 	{
-		name: "nats-consumer", kind: broker.NATS, dial: dialNATSQueue, lease: 3 * time.Second, bar: 0.5, reorders: true,
+		name: "nats-consumer", kind: broker.NATS, dial: dialNATSQueue, lease: 3 * time.Second, reorders: true,
 		queue:  func(p place) queue.Queue { return p.nats().Consumer(p.In, durable) },
 		target: func(p place) queue.Target { return p.nats().Subject(p.Out) },
 	},
 	{
-		name: "rabbitmq", kind: broker.RabbitMQ, dial: dialRabbitMQ, lease: 30 * time.Second, bar: 0.5, startsSlowly: true,
+		name: "rabbitmq", kind: broker.RabbitMQ, dial: dialRabbitMQ, lease: 30 * time.Second, startsSlowly: true,
 		queue:  func(p place) queue.Queue { return p.rabbitMQ().Queue(p.In) },
 		target: func(p place) queue.Target { return p.rabbitMQ().Exchange("", p.Out) },
 	},
 	{
-		name: "mqtt", kind: broker.Mosquitto, dial: dialMQTT, lease: 45 * time.Second, bar: 0.5,
+		name: "mqtt", kind: broker.Mosquitto, dial: dialMQTT, lease: 45 * time.Second,
 		hidesBacklog: true, needsStop: true,
 		queue:  func(p place) queue.Queue { return p.mqtt().Topics(p.In) },
 		target: func(p place) queue.Target { return p.mqtt().Topic(p.Out) },
 	},
 	{
-		name: "redis", kind: broker.Redis, dial: dialRedis, lease: 30 * time.Second, bar: 0.5,
+		name: "redis", kind: broker.Redis, dial: dialRedis, lease: 30 * time.Second,
 		queue:  func(p place) queue.Queue { return p.redis().Stream(p.In) },
 		target: func(p place) queue.Target { return p.redis().Stream(p.Out) },
 	},
 }
 
-func (p place) nats() nats.Server         { return nats.Server{URL: []string{"nats://" + p.Address}} }
+func (p place) nats() nats.Server         { return nats.Server{URL: strings.Split(p.Address, ",")} }
 func (p place) mqtt() mqtt.Server         { return mqtt.Server{URL: "mqtt://" + p.Address} }
 func (p place) redis() redis.Server       { return redis.Server{URL: "redis://" + p.Address} }
 func (p place) rabbitMQ() rabbitmq.Server { return rabbitmq.Server{URL: "amqp://" + p.Address} }
 
+func (p place) sentinels() redis.Server {
+	return redis.Server{URL: "redis+sentinel://" + p.Address + "/" + broker.MasterName}
+}
+
 func (p place) row() *connector {
-	return connectors[slices.IndexFunc(connectors, func(c *connector) bool { return c.name == p.Connector })]
+	all := slices.Concat(connectors, clusters)
+	return all[slices.IndexFunc(all, func(c *connector) bool { return c.name == p.Connector })]
 }
 
 // A received is a message as a flow has read it.
@@ -80,6 +91,7 @@ type received = queue.Message[event]
 type reading struct {
 	Window       int // 0 for the default
 	Deduplicates bool
+	Drops        bool // bad messages, whatever onError says
 
 	advances bool
 	onError  dataflow.Policy
@@ -107,6 +119,9 @@ func (p place) read(g *dataflow.Graph, r reading) dataflow.Stream[received] {
 }
 
 func commonOptions[M any](r reading, timeOf func(M) time.Time) []dataflow.ReadOption[M] {
+	if r.Drops {
+		r.onError = dataflow.Drop
+	}
 	opts := []dataflow.ReadOption[M]{dataflow.EventTime(timeOf, 0), dataflow.OnError[M](r.onError)}
 	if r.advances {
 		opts = append(opts, dataflow.Advance[M](0))

@@ -16,7 +16,7 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
-var seed = flag.Uint64("seed", 1, "chooses the faults of TestFaults")
+var seed = flag.Uint64("seed", 1, "chooses the faults of TestFaults and TestClusterFaults")
 
 // trialWindow is the most unacknowledged messages, and so the most that one fault may repeat.
 const trialWindow = 500
@@ -111,9 +111,13 @@ func newTrial(t *testing.T, v variant) *trial {
 	r := &trial{
 		t: t, ledger: newLedger(t), rand: rand.New(rand.NewPCG(*seed, name.Sum64())), state: t.TempDir(), parallelism: 2,
 	}
-	if v.startsSlowly && !long.All() {
+	switch {
+	case v.startNodes != nil:
+		r.nodes = v.startNodes(t)
+		r.oracle = newOracle(t, v.connector, r.nodes.address())
+	case v.startsSlowly && !long.All():
 		r.oracle = newOracle(t, v.connector, broker.Shared(t, v.kind))
-	} else {
+	default:
 		r.server = broker.Start(t, v.kind)
 		r.oracle = newOracle(t, v.connector, r.server.Address)
 	}
@@ -130,9 +134,15 @@ func (r *trial) suffer(faults []fault) {
 		inFlight, began := r.load(), time.Now()
 		r.t.Logf("%s at event %d, with %d in flight", f.name, r.published, inFlight)
 		strike()
-		r.publish(1)
+		recovery := r.awaitReading().Round(100 * time.Millisecond)
+		r.slowest = max(r.slowest, recovery)
 		r.catchUp()
-		r.t.Logf("    caught up after %v", time.Since(began).Round(100*time.Millisecond))
+		r.t.Logf("    read on %v after the broker served, and caught up %v after the fault began",
+			recovery, time.Since(began).Round(100*time.Millisecond))
+		if r.mend != nil {
+			r.mend()
+			r.mend = nil
+		}
 	}
 }
 
@@ -147,10 +157,7 @@ func (r *trial) finish(faults int) {
 		isClosed := len(r.windows) > 0 && r.windows[len(r.windows)-1].Start.UnixMilli() > end
 		return isClosed, len(r.windows)
 	})
-	r.await("all events", func() (bool, any) {
-		n := r.update()
-		return n == r.published, n
-	})
+	r.awaitFiled()
 	r.end(r.leader, syscall.SIGTERM)
 	r.update()
 
@@ -164,8 +171,8 @@ func (r *trial) finish(faults int) {
 		r.t.Errorf("sink: %d messages are repeated", republished)
 	}
 	traced, _ := r.traced()
-	r.t.Logf("%s: %d faults, %d events, none lost; %d processed again, %d repeated in files, %d by the sink",
-		r.t.Name(), faults, r.published, traced-r.published, repeats, republished)
+	r.t.Logf("%s: %d faults, %d events, none lost; %d processed again, %d repeated in files, %d by the sink; "+
+		"read on within %v", r.t.Name(), faults, r.published, traced-r.published, repeats, republished, r.slowest)
 }
 
 func (r *trial) otherScale() int { return 1 + (r.parallelism+r.rand.IntN(2))%3 }

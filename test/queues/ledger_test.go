@@ -20,7 +20,8 @@ type ledger struct {
 	t   testing.TB
 	dir string
 
-	entered, reached int64 // see traced
+	entered, reached int64          // see traced
+	hasEntered       map[int64]bool // by event
 
 	isRead  map[string]bool // by file
 	results []result
@@ -29,7 +30,9 @@ type ledger struct {
 }
 
 func newLedger(t testing.TB) *ledger {
-	return &ledger{t: t, dir: t.TempDir(), isRead: map[string]bool{}, filed: map[int64]bool{}}
+	return &ledger{
+		t: t, dir: t.TempDir(), hasEntered: map[int64]bool{}, isRead: map[string]bool{}, filed: map[int64]bool{},
+	}
 }
 
 // traced returns how often an event has entered the flow, and the number after the highest of them.
@@ -44,8 +47,9 @@ func (l *ledger) traced() (n, end int64) {
 		l.t.Fatal(err)
 	}
 	for ; len(news) >= 8; news = news[8:] {
+		event := int64(binary.LittleEndian.Uint64(news))
 		l.entered++
-		l.reached = max(l.reached, int64(binary.LittleEndian.Uint64(news))+1)
+		l.reached, l.hasEntered[event] = max(l.reached, event+1), true
 	}
 	return l.entered, l.reached
 }

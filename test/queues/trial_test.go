@@ -23,7 +23,8 @@ type trial struct {
 	*ledger
 	t      *testing.T
 	rand   *rand.Rand
-	server *broker.Server // nil for a shared one
+	server *broker.Server // nil for a shared one, and for a cluster
+	nodes  nodes          // nil for a single server
 	spec   child
 
 	state       string
@@ -32,6 +33,9 @@ type trial struct {
 	leader      *replica
 	replicas    []*replica // all so far
 	published   int64
+
+	mend    func()        // if not nil, ends the current fault when the flow has caught up
+	slowest time.Duration // the longest time from the end of a fault until the flow has read a new event
 }
 
 // A replica is a process of the flow.
@@ -134,6 +138,27 @@ func (r *trial) catchUp() {
 		}
 		return next >= end, next
 	})
+}
+
+// awaitFiled waits until the files have all events.
+func (r *trial) awaitFiled() {
+	r.t.Helper()
+	r.await("all events", func() (bool, any) {
+		n := r.update()
+		return n == r.published, n
+	})
+}
+
+// awaitReading publishes an event, which shows that the broker serves. It returns how much later the flow has that.
+func (r *trial) awaitReading() time.Duration {
+	r.t.Helper()
+	r.publish(1)
+	began := time.Now()
+	r.await("the flow to read on", func() (bool, any) {
+		n, end := r.traced()
+		return end == r.published, n
+	})
+	return time.Since(began)
 }
 
 // load returns when the flow has just taken new events, and some have no result yet. It returns their number.
