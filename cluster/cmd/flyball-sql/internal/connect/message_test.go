@@ -99,7 +99,7 @@ func TestClearedRetainedMessage(t *testing.T) {
 	p.await(p.printed, "v=on recent=true")
 	publish("-n")
 	publish("-m", "off")
-	p.await(p.printed, "v=on recent=true", "v=off recent=true")
+	p.await(p.printed, "v=off recent=true", "v=on recent=true")
 }
 
 func TestPartsOfStreams(t *testing.T) {
