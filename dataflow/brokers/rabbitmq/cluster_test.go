@@ -38,7 +38,7 @@ func (f *fixture) publishAll(messages []queue.Outgoing) error {
 		defer cancel()
 		p, err := f.to.Connect(ctx, f.Site())
 		if err == nil {
-			err = p.Publish(ctx, messages)
+			_ = p.Publish(ctx, messages) // the confirmations tell how far it got
 			p.Close()
 		}
 		for len(messages) > 0 && messages[0].IsConfirmed {

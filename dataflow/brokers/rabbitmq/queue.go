@@ -23,6 +23,10 @@ var _ queue.Queue = Queue{}
 
 // Queue returns a queue that exists. A source should be its only consumer.
 //
+// It locks a classic queue that has neither other consumers nor x-single-active-consumer. On a queue without a lock or
+// that argument, messages that a hanging process or node holds can return behind newer ones. The server takes about a
+// minute to give up such a node. The source tests the type of a queue with x-stream-offset, which the server logs.
+//
 // A message has its message-id as ID and its routing key as Topic. Header has its headers as text, with tables and
 // arrays in JSON, and these properties if they are set: content-type, content-encoding, correlation-id, reply-to, type,
 // user-id and app-id.

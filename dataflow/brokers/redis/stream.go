@@ -33,6 +33,9 @@ const idField = "message-id"
 // The body of a message is the field data of its entry, and the other fields are its Header. An entry without that
 // field has a JSON object of its fields as its body, with strings as values. The ID is the field message-id, which a
 // sink sets, or else the ID of the entry. The Time is that in the ID of the entry.
+//
+// A source counts lost entries as trimmed. After XDEL the count may be too low. On Redis 7 it may be wrong after a
+// restart of both the flow and the server, unless the user may call EVAL.
 func (s Server) Stream(key string) Stream { return Stream{server: s, key: key, field: "data"} }
 
 // Group returns s with the name of a consumer group, whose consumers share the entries. It is created at the start of
