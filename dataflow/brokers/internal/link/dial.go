@@ -83,10 +83,6 @@ var HostPatience = 3 * time.Second
 // host fails, so the connections of a process go to the same host, and none waits for a host that is known to be bad.
 var firstHosts sync.Map
 
-// Dial is [Server.Connect] for a client that logs in afterwards. If one of several hosts then fails or stays silent,
-// the client gets an error, and the next call begins with another host.
-func (s Server) Dial(ctx context.Context) (*Conn, error) { return s.Connect(ctx, nil) }
-
 // Connect returns a connection to the first host on which login succeeds. It calls login within [Conn.Do].
 //
 // One of several hosts gets only [HostPatience]. If that was too short for one, and no other serves, all get twice the
@@ -112,10 +108,6 @@ func (s Server) Connect(ctx context.Context, login func(*Conn) error) (*Conn, er
 			cancel()
 			if err == nil {
 				c.shun = shun
-				if login == nil {
-					_ = c.SetReadDeadline(time.Now().Add(2 * patience)) // a broken socket fails anyway
-					c.hasDeadline.Store(true)
-				}
 				return c, nil
 			}
 			if !errors.Is(err, context.Canceled) {
@@ -133,8 +125,8 @@ func (s Server) Connect(ctx context.Context, login func(*Conn) error) (*Conn, er
 
 func (r Route) try(ctx context.Context, address string, login func(*Conn) error) (*Conn, error) {
 	c, err := r.Dial(ctx, address)
-	if err != nil || login == nil {
-		return c, err
+	if err != nil {
+		return nil, err
 	}
 	if err := c.Do(ctx, func() error { return login(c) }); err != nil {
 		c.Close()

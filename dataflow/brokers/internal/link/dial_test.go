@@ -110,25 +110,19 @@ func TestConnectReturnsTheWorstError(t *testing.T) {
 	}
 }
 
-func TestDialBeginsWithAnotherHostAfterAFailure(t *testing.T) {
+func TestConnectBeginsWithAnotherHostAfterAFailure(t *testing.T) {
 	t.Parallel()
-	hosts := []*host{startHost(t, 0, 0), startHost(t, 'n', 0), startHost(t, 'y', 0)}
-	s := serverOf(port.Reserve(t), hosts[0].address, hosts[1].address, hosts[2].address)
-	for i, h := range hosts {
-		c, err := s.Dial(t.Context())
+	first, second := startHost(t, 'y', 0), startHost(t, 'y', 0)
+	s := serverOf(first.address, second.address)
+	for _, h := range []*host{first, second, first} {
+		c, err := s.Connect(t.Context(), login)
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer c.Close()
-		err = c.Do(t.Context(), func() error { return login(c) })
-		if c.RemoteAddr().String() != h.address || (err == nil) != (i == 2) {
-			t.Fatalf("try %d has gone to %v, with the error %v; want %s", i, c.RemoteAddr(), err, h.address)
+		if c.RemoteAddr().String() != h.address {
+			t.Fatalf("the connection has gone to %v, want %s", c.RemoteAddr(), h.address)
 		}
-		if err == nil { // only the first answer has a deadline
-			time.AfterFunc(3*HostPatience, func() { c.Write([]byte("y")) })
-			if err := login(c); err != nil {
-				t.Error(err)
-			}
-		}
+		_ = c.Do(t.Context(), func() error { return errors.New("lost") })
+		c.Close()
 	}
 }

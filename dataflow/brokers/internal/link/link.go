@@ -21,11 +21,10 @@ type Conn struct {
 	User, Password string
 	Path           string // of the URL, without its first slash
 
-	socket      net.Conn
-	shun        func() // makes later connections begin with another host
-	hasRead     atomic.Bool
-	hasDeadline atomic.Bool           // for the first answer
-	readErr     atomic.Pointer[error] // the first
+	socket  net.Conn
+	shun    func() // makes later connections begin with another host
+	hasRead atomic.Bool
+	readErr atomic.Pointer[error] // the first
 }
 
 // explainTLS returns nil unless one side has refused the other's certificate.
@@ -47,14 +46,11 @@ func (c *Conn) Read(b []byte) (int, error) {
 	if err != nil {
 		first := err
 		c.readErr.CompareAndSwap(nil, &first)
-		if errors.Is(err, os.ErrDeadlineExceeded) {
+		if errors.Is(err, os.ErrDeadlineExceeded) { // the client's own, as for heartbeats
 			c.shun()
 		}
-		return n, err
-	}
-	c.hasRead.Store(true)
-	if c.hasDeadline.Swap(false) {
-		err = c.SetReadDeadline(time.Time{})
+	} else {
+		c.hasRead.Store(true)
 	}
 	return n, err
 }

@@ -50,7 +50,7 @@ func TestBadURLsAreRefusedAndNotShown(t *testing.T) {
 		if _, err := s.parse(url); err == nil {
 			t.Fatalf("%q is accepted", url)
 		}
-		_, err := s.Dial(t.Context())
+		_, err := s.Resolve()
 		if !operator.IsPermanent(err) || strings.Contains(err.Error()+s.String(), "hush") {
 			t.Errorf("%q is shown as %v, with the error %v", url, s, err)
 		}
