@@ -38,25 +38,6 @@ type feed struct {
 	err       error // that has ended the feed
 }
 
-// commits tell how far the sinks are. The engine acknowledges a commit while they still make their part of it, but
-// begins the next one only when they have.
-type commits struct {
-	durable  uint64 // the deliveries of the latest commit
-	written  uint64 // those of the one before, whose results the sinks have
-	isWanted bool   // the source has asked for another one
-}
-
-func (c *commits) add(taken uint64) { *c = commits{durable: taken, written: c.durable} }
-
-// urge reports whether to ask for a commit, so that the sinks are known to have the results of some deliveries.
-func (c *commits) urge(taken uint64) bool {
-	if c.isWanted || c.written >= taken {
-		return false
-	}
-	c.isWanted = true
-	return true
-}
-
 // cheapPatience is how long a message waits for its acknowledgement if the flow commits between checkpoints anyway.
 const cheapPatience = time.Second
 
@@ -218,6 +199,7 @@ func (f *feed) take(
 	var isSettled, isBlocked bool
 	if s != nil {
 		queued, isSettled = s.inbox.queued, s.inbox.acked == f.taken && f.commits.written >= f.taken
+		isSettled = isSettled || s.inbox.isBlocked && time.Since(s.inbox.blockedAt) >= settleTime
 		isBlocked = s.inbox.isBlocked && !isSettled
 	}
 	f.mu.Unlock()
@@ -240,12 +222,14 @@ func (f *feed) take(
 	}
 	wasPaused := b.isPaused()
 	b.take(n, now)
-	b.isBlocked = isBlocked
+	b.block(isBlocked, now)
 	if wasPaused {
 		signal(s.hasRoom)
 	}
 	isUrgent, due := b.urge(now)
-	isUrgent = isUrgent || isBlocked && b.acked == f.taken && f.commits.urge(f.taken)
+	if isBlocked {
+		isUrgent, due = isUrgent || b.acked == f.taken && f.commits.urge(f.taken), b.blockedAt.Add(settleTime)
+	}
 	isHeld := b.isHeld() || isBlocked || n == 0 && b.isFull() // the wait for a commit is no quiet input either
 	return news{taken: n, isConnected: true, isUrgent: isUrgent, isHeld: isHeld, end: b.takeEnd(), due: due}, nil
 }

@@ -7,9 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/format"
 	"github.com/flyball-stream/flyball/dataflow/queue"
+	"github.com/flyball-stream/flyball/governor"
 )
 
 func TestPredecessorsOfBadMessageAreAcknowledged(t *testing.T) {
@@ -237,6 +239,26 @@ func TestPredecessorsOfBadMessageReachSlowSink(t *testing.T) {
 				}))
 				wantText(b.t, b.wait(), `the message "bad"`)
 				b.wantOutput(numbers(0, 10))
+			})
+		})
+	}
+}
+
+// TestBadMessageEndsFlowInEachMode has the modes in which the engine does not commit as soon as a source asks.
+func TestBadMessageEndsFlowInEachMode(t *testing.T) {
+	for name, c := range map[string]struct{ every, committed int }{"micro-batches": {3, 10}, "no commits": {0, 0}} {
+		t.Run(name, func(t *testing.T) {
+			onBench(t, &broker{}, func(b *bench) {
+				b.config.MicroBatch = &actors.MicroBatch{
+					Interval: 2 * time.Second, Every: c.every,
+					Policy: func() governor.BatchPolicy { return governor.FixedBatch(100) },
+				}
+				b.in.addNumbers(0, 10)
+				b.in.add("bad", "{")
+				b.start(b.copying(dataflow.AtLeastOnce))
+				time.Sleep(90 * time.Second)
+				wantText(b.t, b.wait(), `the message "bad"`)
+				b.wantOutput(numbers(0, c.committed))
 			})
 		})
 	}

@@ -42,6 +42,7 @@ type inbox struct {
 
 	// isBlocked says that the first queued delivery will end the flow, once those before it are settled.
 	isBlocked bool
+	blockedAt time.Time
 
 	ramp    ramp
 	vitals  vitals
@@ -77,6 +78,8 @@ const (
 	maxReceive, receiveBytes = 1024, 512 << 10
 	// growAfter is the least age of a consumer that retires for a larger window.
 	growAfter = time.Minute
+	// settleTime is how long a bad message waits for the commit of those before it, which a flow may never make.
+	settleTime = 2 * time.Minute
 )
 
 func newInbox(
@@ -108,6 +111,14 @@ func (b *inbox) inherit(earlier *inbox) {
 func (b *inbox) received() uint64 { return b.acked + uint64(len(b.receipts)) }
 func (b *inbox) taken() uint64    { return b.received() - uint64(len(b.queued)) }
 func (b *inbox) room() int        { return max(0, min(b.window, b.ramp.window)-len(b.receipts)-b.discarded) }
+
+// block notes whether the first queued delivery waits to end the flow.
+func (b *inbox) block(isBlocked bool, now time.Time) {
+	if isBlocked && !b.isBlocked {
+		b.blockedAt = now
+	}
+	b.isBlocked = isBlocked
+}
 
 // isPaused reports whether the inbox wants no deliveries although its window may have room.
 func (b *inbox) isPaused() bool {
