@@ -247,7 +247,7 @@ deep/brokers:
 	$(WITH_SERVERS) $(call all_cases,$(call long,./dataflow/brokers/... ./dataflow/nats))
 
 PARTS += queues
-about.queues := Put NATS and each queue through 30 faults, and through a backlog of a million messages
+about.queues := Put NATS and each queue through 30 faults on one server and on a cluster, and through a backlog of a million messages
 paths.queues := $(paths.brokers) dataflow/queue test/queues
 deep/queues:
 	$(WITH_SERVERS) $(PART) 'go test $(SLOW) -run Faults ./test/queues -long' \

@@ -67,19 +67,26 @@ func (b broker) String() string                             { return "the queue 
 func (b broker) Probe(context.Context, operator.Site) error { return nil }
 
 func (b broker) Subscribe(context.Context, queue.Subscription) (queue.Consumer, error) {
-	first := max(0, b.source.ledger.acknowledged(0)-lostAcknowledgements)
-	c := &consumer{source: b.source, records: b.source.splits[0].records}
-	c.next.Store(int64(first))
+	c := &consumer{source: b.source, records: b.source.splits[0].records, repeatsUpTo: b.source.ledger.acknowledged(0)}
+	c.next.Store(int64(max(0, c.repeatsUpTo-lostAcknowledgements)))
 	return c, nil
 }
 
 type consumer struct {
-	source  source
-	records []record
-	next    atomic.Int64
+	source      source
+	records     []record
+	repeatsUpTo int // the records before it have been returned once
+	next        atomic.Int64
 }
 
-func (c *consumer) Terms() queue.Terms                  { return queue.Terms{} }
+// Terms gives a source with a small window a broker that counts deliveries, so that it begins with one message.
+func (c *consumer) Terms() queue.Terms {
+	if c.source.Has("Window") {
+		return queue.Terms{MaxDeliveries: 20, CanPause: true}
+	}
+	return queue.Terms{}
+}
+
 func (c *consumer) Extend(context.Context, []any) error { return nil }
 func (c *consumer) Close() error                        { return nil }
 
@@ -98,7 +105,8 @@ func (c *consumer) Receive(ctx context.Context, limit int) (all []queue.Delivery
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, queue.Delivery{ID: strconv.Itoa(r.next), Body: body, Receipt: r.next + 1})
+		returns := int(bit(r.next < c.repeatsUpTo))
+		all = append(all, queue.Delivery{ID: strconv.Itoa(r.next), Body: body, Returns: returns, Receipt: r.next + 1})
 	}
 	c.next.Store(int64(r.next))
 	return all, nil
