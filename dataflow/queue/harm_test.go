@@ -234,7 +234,8 @@ func TestPredecessorsOfBadMessageReachSlowSink(t *testing.T) {
 				b.in.addNumbers(0, 10)
 				time.AfterFunc(pause, func() { b.in.add("bad", "{") })
 				b.start(define(dataflow.ExactlyOnce, func(g *dataflow.Graph) {
-					bodies := dataflow.Map(queue.ReadJSON(g, "in", b.in, once), "bodies", func(m number) int { return m.Body })
+					in := queue.ReadJSON(g, "in", b.in, once)
+					bodies := dataflow.Map(in, "bodies", func(m number) int { return m.Body })
 					dataflow.Write(bodies, "out", dataflow.Sink[int](slowSink{b.out.Sink()}))
 				}))
 				wantText(b.t, b.wait(), `the message "bad"`)

@@ -43,7 +43,7 @@ const deliveryLimit = 20
 
 func (r *trial) clusterSchedule() []fault {
 	most := 5
-	if r.limitsDeliveries {
+	if r.isQuorum {
 		most = deliveryLimit + 4
 	}
 	faults := slices.Concat(
@@ -78,7 +78,9 @@ func (r *trial) crashLeader() func() {
 	return func() { r.disturb(func() { r.nodes.crash(r.oracle, leader) }) }
 }
 
-func (r *trial) changeLeaders() { r.disturb(func() { r.nodes.changeLeaders(r.oracle) }) }
+func (r *trial) changeLeaders() {
+	r.disturb(func() { r.nodes.changeLeaders(r.oracle, func() { r.publish(1 + r.rand.Int64N(40)) }) })
+}
 
 func (r *trial) restartNodes(end func(broker.Cluster)) func() {
 	return func() {
@@ -128,7 +130,7 @@ func (r *trial) awaitFailure(next int64) {
 		hasEnded := p.Ended()
 		n, end := r.traced()
 		// A quorum queue puts a returned message behind those that were returned earlier.
-		if end > next && !r.reorders && !r.limitsDeliveries {
+		if end > next && !r.reorders && !r.isQuorum {
 			r.t.Fatalf("the flow has read event %d, behind the bad message", end-1)
 		}
 		return hasEnded, n

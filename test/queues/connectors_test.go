@@ -35,8 +35,8 @@ type connector struct {
 	startsSlowly bool          // the server takes many seconds
 	needsStop    bool          // the server loses messages if it is killed
 
-	startNodes       func(testing.TB) nodes // nil for a single server
-	limitsDeliveries bool                   // the broker drops a message beyond the deliveryLimit
+	startNodes func(testing.TB) nodes // nil for a single server
+	isQuorum   bool                   // the input is one of RabbitMQ's quorum queues
 }
 
 // A dialer connects a bare client.

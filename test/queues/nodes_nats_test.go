@@ -70,7 +70,7 @@ func (g raftGroup) leader(o *oracle) string {
 
 func (n natsNodes) leader(o *oracle) *broker.Server { return n.named(raftGroup{o.In, ""}.leader(o)) }
 
-func (natsNodes) changeLeaders(o *oracle) {
+func (natsNodes) changeLeaders(o *oracle, _ func()) {
 	for _, g := range groupsOf(o) {
 		subject := "$JS.API.STREAM.LEADER.STEPDOWN." + g.stream
 		if g.consumer != "" {

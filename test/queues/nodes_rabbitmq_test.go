@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/flyball-stream/flyball/test/kit/broker"
@@ -24,20 +25,26 @@ func startRabbitNodes(t testing.TB) nodes {
 	return rabbitNodes{peers{servers}, broker.Program(t, broker.RabbitMQ, "rabbitmqctl")}
 }
 
+// startMQTTNodes lifts the delivery limit of sessions, as the manual demands. MQTT does not tell a source of it.
 func startMQTTNodes(t testing.TB) nodes {
 	servers := broker.StartRabbitMQCluster(t, broker.RabbitMQMQTT,
 		"mqtt.durable_queue_type = quorum", fmt.Sprint("mqtt.prefetch = ", trialWindow))
-	return rabbitNodes{peers{servers}, broker.Program(t, broker.RabbitMQ, "rabbitmqctl")}
+	n := rabbitNodes{peers{servers}, broker.Program(t, broker.RabbitMQ, "rabbitmqctl")}
+	until(t, nil, "the policy", func() (bool, any) {
+		_, err := n.control(t, "set_policy", "sessions", "^mqtt-subscription-", `{"delivery-limit":-1}`)
+		return err == nil, err
+	})
+	return n
 }
 
-// eval returns the value of an expression in Erlang. Neither AMQP nor MQTT can tell or change the leader of a queue.
-func (n rabbitNodes) eval(o *oracle, expression string) (string, error) {
+// control runs rabbitmqctl. Neither AMQP nor MQTT can tell or change the leader of a queue.
+func (n rabbitNodes) control(t testing.TB, args ...string) (string, error) {
 	home := n.servers[0].Dir
 	settings, err := os.ReadFile(filepath.Join(home, "environment"))
 	if err != nil {
-		o.t.Fatal(err)
+		return "", err
 	}
-	cmd := exec.CommandContext(o.t.Context(), n.ctl, "eval", expression)
+	cmd := exec.CommandContext(t.Context(), n.ctl, args...)
 	cmd.Env = append(os.Environ(), "HOME="+home, "PATH="+filepath.Dir(n.ctl)+":"+os.Getenv("PATH"), "LC_ALL=C.UTF-8",
 		"RABBITMQ_CTL_ERL_ARGS=+sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}")
 	cmd.Env = append(cmd.Env, strings.Fields(string(settings))...)
@@ -61,11 +68,11 @@ const listQueues = `[begin
 	io:format("queue ~s ~s ~b ~b~n", [element(4, amqqueue:get_name(Q)), Node, length(Running), Messages])
 end || Q <- rabbit_amqqueue:list(), amqqueue:get_type(Q) == rabbit_quorum_queue].`
 
-// inspect waits until the input and the output have leaders.
+// inspect waits until the input and the output have leaders, and the sessions of MQTT's probes are gone.
 func (n rabbitNodes) inspect(o *oracle) (in, out quorumQueue) {
 	o.t.Helper()
 	until(o.t, nil, "two quorum queues", func() (bool, any) {
-		text, err := n.eval(o, listQueues)
+		text, err := n.control(o.t, "eval", listQueues)
 		found := 0
 		for line := range strings.Lines(text) {
 			var name string
@@ -80,8 +87,8 @@ func (n rabbitNodes) inspect(o *oracle) (in, out quorumQueue) {
 				in = q
 			}
 		}
-		if found != 2 {
-			o.t.Logf("    the queues are %q (%v)", text, err)
+		if err != nil {
+			o.t.Log("   ", err) // its text differs each time, which would count as progress
 		}
 		return found == 2, found
 	})
@@ -104,8 +111,20 @@ lists:all(fun(Q) ->
 	Move(Leader, Members -- [Leader])
 end, [Q || Q <- rabbit_amqqueue:list(), amqqueue:get_type(Q) == rabbit_quorum_queue]).`
 
-func (n rabbitNodes) changeLeaders(o *oracle) {
-	if text, err := n.eval(o, transferLeaders); strings.TrimSpace(text) != "true" {
+func (n rabbitNodes) changeLeaders(o *oracle, load func()) {
+	n.inspect(o) // no queue may vanish during the change
+	var text string
+	var err error
+	var isDone atomic.Bool
+	go func() {
+		text, err = n.control(o.t, "eval", transferLeaders)
+		isDone.Store(true)
+	}()
+	until(o.t, nil, "other leaders", func() (bool, any) {
+		load()
+		return isDone.Load(), nil
+	})
+	if strings.TrimSpace(text) != "true" {
 		o.t.Fatalf("change the leaders: %s (%v)", text, err)
 	}
 }

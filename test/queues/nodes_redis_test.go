@@ -85,7 +85,7 @@ func (n *redisNodes) crash(o *oracle, s *broker.Server) {
 }
 
 // changeLeaders leaves the old primary paused, so a flow has to learn of the new one from the Sentinels.
-func (n *redisNodes) changeLeaders(o *oracle) {
+func (n *redisNodes) changeLeaders(o *oracle, _ func()) {
 	n.failOver(o.t, func() { awaitReply(o.t, n.sentinels[0], "OK", "SENTINEL", "FAILOVER", broker.MasterName) })
 }
 

@@ -28,8 +28,9 @@ type nodes interface {
 	leader(*oracle) *broker.Server
 	// crash kills a server.
 	crash(*oracle, *broker.Server)
-	// changeLeaders returns when the input and the output have other leaders. All servers stay up.
-	changeLeaders(*oracle)
+	// changeLeaders returns when the input and the output have other leaders. All servers stay up. If it takes
+	// long to begin, it calls load meanwhile.
+	changeLeaders(o *oracle, load func())
 	// mend starts the servers that are down, and waits until any one of them may fail.
 	mend(*oracle)
 	// held returns the number of messages in the output, or of unacknowledged ones in the input.
@@ -62,12 +63,12 @@ var natsClusters = []*connector{
 // clusters are the rows that need a cluster of their own.
 var clusters = slices.Concat(natsClusters, []*connector{
 	{
-		name: "rabbitmq-cluster", startNodes: startRabbitNodes, dial: anyHost(dialQuorumQueues), limitsDeliveries: true,
+		name: "rabbitmq-cluster", startNodes: startRabbitNodes, dial: anyHost(dialQuorumQueues), isQuorum: true,
 		queue:  func(p place) queue.Queue { return p.rabbitMQ().Queue(p.In) },
 		target: func(p place) queue.Target { return p.rabbitMQ().Exchange("", p.Out) },
 	},
 	{
-		name: "mqtt-cluster", startNodes: startMQTTNodes, dial: anyHost(dialMQTT), limitsDeliveries: true,
+		name: "mqtt-cluster", startNodes: startMQTTNodes, dial: anyHost(dialMQTT), isQuorum: true,
 		queue:  func(p place) queue.Queue { return p.mqtt().Topics(p.In) },
 		target: func(p place) queue.Target { return p.mqtt().Topic(p.Out) },
 	},

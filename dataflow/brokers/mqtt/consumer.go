@@ -46,6 +46,10 @@ func newConsumer(conn *connection, sc *scout, t Topics, site operator.Site, vaca
 	return c
 }
 
+// Terms has no MaxDeliveries, although a quorum session of RabbitMQ has such a limit.
+//
+// TODO: restarts use up the deliveries of the whole window there. MQTT tells neither the limit nor a count, and only a
+// new connection can widen a window, which loses messages with QoS 0.
 func (c *consumer) Terms() queue.Terms {
 	return queue.Terms{
 		CanPause:      true,
