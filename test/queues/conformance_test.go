@@ -65,8 +65,8 @@ func TestMessages(t *testing.T) {
 	})
 }
 
-// TestAcknowledgements ends a flow before a commit, by an unreadable message. The next run gets all messages again, and
-// makes that one a dead letter. The third gets none of them.
+// TestAcknowledgements ends a flow before a checkpoint, by an unreadable message. The next run makes that one a dead
+// letter, and gets the earlier ones again only if it reads by sequence. The third gets none of them.
 func TestAcknowledgements(t *testing.T) {
 	conform(t, func(t *testing.T, o *oracle) {
 		config := cluster.Config{State: t.TempDir(), Interval: 24 * time.Hour}
@@ -80,7 +80,7 @@ func TestAcknowledgements(t *testing.T) {
 		if err := j.Wait(); err == nil || !strings.Contains(err.Error(), `{\"N\":`) {
 			t.Fatalf("got the error %v, want one that quotes the torn message", err)
 		}
-		o.awaitUnacknowledged(101)
+		o.awaitUnacknowledged(1)
 
 		var letters tap[dataflow.DeadLetter]
 		j = startJob(t, config, func(g *dataflow.Graph) {
@@ -89,8 +89,8 @@ func TestAcknowledgements(t *testing.T) {
 			letters.attach(unreadable, "letters")
 		})
 		o.fill(o.In, 100, 101, 0)
-		if o.reorders {
-			awaitEach(j, &second, 101)
+		if o.queue != nil {
+			wantEvents(t, second.await(j, 1), 100, 101)
 		} else {
 			wantEvents(t, second.await(j, 101), 0, 101)
 		}
@@ -127,16 +127,6 @@ func TestAcknowledgedWhileRunning(t *testing.T) {
 		j.stop()
 		o.awaitUnacknowledged(0)
 	})
-}
-
-// awaitEach waits for the events before n, in any order and with any repeats.
-func awaitEach(j *job, got *tap[received], n int) {
-	j.t.Helper()
-	for seen, want := map[int64]bool{}, n; len(seen) < n; want++ {
-		for _, m := range got.await(j, want) {
-			seen[m.Body.N] = true
-		}
-	}
 }
 
 // awaitUnacknowledged accepts a higher count unless it wants 0, since NATS may count a message that was handed back as
