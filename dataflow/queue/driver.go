@@ -85,7 +85,7 @@ type Terms struct {
 	// WindowSetting names the setting with that limit, even if its value is not known.
 	WindowSetting string
 	// MaxDeliveries is the number of deliveries after which the broker gives a message up, or 0 if it never does. The
-	// source then fetches fewer messages ahead the more [Delivery.Returns] they have. So the consumer must be a
+	// source then fetches fewer messages ahead as their [Delivery.Returns] near it. So the consumer must be a
 	// [Widener], or ask the broker for no more than the limit of Receive.
 	MaxDeliveries int
 	// CanPause says that the consumer holds few messages beyond those that Receive has returned. A source whose buffer

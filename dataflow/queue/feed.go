@@ -20,6 +20,7 @@ type feed struct {
 	maxWindow int
 	maxBytes  int
 	monitor   monitor
+	early     chan Consumer // see [source.subscribeEarly]
 
 	cancel  context.CancelFunc
 	stopped chan struct{}
@@ -46,7 +47,7 @@ func startFeed(reading context.Context, s *source, request Subscription, taken u
 	ctx, cancel := context.WithCancel(context.WithoutCancel(reading))
 	f := &feed{
 		queue: s.queue, site: s.site, maxWindow: s.window, maxBytes: s.bufferBytes(), taken: taken,
-		monitor: monitor{queue: s.queue, site: s.site}, commits: commits{durable: taken, written: taken},
+		early: s.early, monitor: monitor{queue: s.queue, site: s.site}, commits: commits{durable: taken, written: taken},
 		cancel: cancel, stopped: make(chan struct{}), changed: make(chan struct{}, 1),
 	}
 	f.defineGauges()
@@ -147,6 +148,11 @@ func (f *feed) run(lifetime, reading context.Context, request Subscription) erro
 }
 
 func (f *feed) subscribe(ctx context.Context, request Subscription) (Consumer, error) {
+	select {
+	case c := <-f.early:
+		return c, nil
+	default:
+	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	return f.queue.Subscribe(ctx, request)
@@ -223,7 +229,7 @@ func (f *feed) take(
 	wasPaused := b.isPaused()
 	b.take(n, now)
 	b.block(isBlocked, now)
-	if wasPaused {
+	if wasPaused || b.wider(false) > 0 {
 		signal(s.hasRoom)
 	}
 	isUrgent, due := b.urge(now)

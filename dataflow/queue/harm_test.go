@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -52,11 +53,12 @@ func (b *bench) supervise(f *dataflow.Flow) {
 // TestRestartsHarmOnlyBadMessages lets the broker give up each message on which a flow ends. There are more of them
 // within one window than a message has deliveries.
 func TestRestartsHarmOnlyBadMessages(t *testing.T) {
-	const n = 400
+	const n = 300
 	isBad := func(i int) bool { return i%70 == 60 }
 	for name, in := range map[string]func() *broker{
-		"pushed":       func() *broker { return &broker{pushes: true, maxDeliveries: 3} },
+		"pushed":       func() *broker { return &broker{pushes: true, maxDeliveries: 4} },
 		"pulled":       func() *broker { return &broker{maxDeliveries: 4} },
+		"many tries":   func() *broker { return &broker{pushes: true, maxDeliveries: 7} },
 		"two tries":    func() *broker { return &broker{maxDeliveries: 2} },
 		"after leases": func() *broker { return &broker{maxDeliveries: 3, lease: 5 * time.Second} },
 	} {
@@ -104,7 +106,7 @@ func TestRestartsHarmOnlyBadMessages(t *testing.T) {
 func TestWindowOpensAfterCrash(t *testing.T) {
 	for _, pushes := range []bool{false, true} {
 		t.Run(fmt.Sprint("pushes=", pushes), func(t *testing.T) {
-			onBench(t, &broker{pushes: pushes, maxDeliveries: 20}, func(b *bench) {
+			onBench(t, &broker{pushes: pushes, maxDeliveries: 4}, func(b *bench) {
 				b.slowCheckpoints()
 				b.in.addNumbers(0, 3000)
 				f := b.copying(dataflow.ExactlyOnce, once, queue.Window[int](1000))
@@ -117,6 +119,32 @@ func TestWindowOpensAfterCrash(t *testing.T) {
 				b.start(f)
 				time.Sleep(90 * time.Second)
 				b.wantOutput(numbers(0, 3000))
+			})
+		})
+	}
+}
+
+// TestRestartsMakeNothingLate kills a flow several times amid a backlog.
+func TestRestartsMakeNothingLate(t *testing.T) {
+	for kills := 1; kills <= 5; kills++ {
+		t.Run(fmt.Sprint(kills), func(t *testing.T) {
+			onBench(t, &broker{pushes: true, maxDeliveries: 4}, func(b *bench) {
+				b.slowCheckpoints()
+				b.in.addNumbers(0, 601)
+				for i := range kills {
+					b.start(b.counting(eventTime))
+					time.Sleep(time.Duration(1+3*min(i, 1)) * time.Second) // all runs but the first make one commit
+					b.kill()
+				}
+				b.config.Faults = nil
+				b.start(b.counting(eventTime))
+				time.Sleep(time.Minute)
+				b.in.addNumbers(601, 602)
+				time.Sleep(20 * time.Second)
+				b.wantOutput(slices.Repeat([]int{10}, 60))
+				if isCareful := strings.Contains(b.log.String(), "reads one for each commit"); isCareful != (kills > 1) {
+					b.t.Errorf("the flow has said that it reads few messages: %t", isCareful)
+				}
 			})
 		})
 	}

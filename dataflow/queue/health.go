@@ -16,8 +16,8 @@ const (
 	steadyAfter = 15 * time.Second
 	// starvedAfter is how long a source may get nothing while the broker has messages for it.
 	starvedAfter = 10 * time.Second
-	// A limit is reported when it has capped the rate for cappedAfter, and until it has not for cappedLinger.
-	cappedAfter, cappedLinger = 3 * time.Second, 15 * time.Second
+	// roundTime and roundSamples are the least that shows a limit to cap the rate. It is reported for cappedLinger.
+	roundTime, roundSamples, cappedLinger = 3 * time.Second, 8, 15 * time.Second
 )
 
 // Vitals are the signs by which one consumer shows that it makes progress. They have no clock.
@@ -26,19 +26,28 @@ type vitals struct {
 	hasAcknowledged bool
 	starvedSince    time.Time // zero unless messages wait, and none comes
 
-	cappedSince, cappedAt time.Time // the first and the latest time at which the broker's limit has held messages up
+	// Each acknowledgement that messages follow is a sample. A round judges several of them.
+	roundBegan      time.Time
+	samples, heldUp int
+	cappedAt        time.Time // the end of the latest round in which the broker's limit has held up most of them
 }
 
-// capped notes whether the broker's limit has held messages up until the latest acknowledgement.
-func (v *vitals) capped(isCapped bool, now time.Time) {
-	if isCapped && now.Sub(v.cappedAt) >= cappedLinger {
-		v.cappedSince = now
+// sample notes whether the broker's limit has held messages up until the latest acknowledgement.
+func (v *vitals) sample(isHeldUp bool, now time.Time) {
+	if v.samples == 0 {
+		v.roundBegan = now
 	}
-	if isCapped {
+	v.samples++
+	if isHeldUp {
+		v.heldUp++
+	}
+	if v.samples < roundSamples || now.Sub(v.roundBegan) < roundTime {
+		return
+	}
+	if 3*v.heldUp >= 2*v.samples {
 		v.cappedAt = now
-	} else if v.cappedAt.Sub(v.cappedSince) < cappedAfter {
-		v.cappedSince, v.cappedAt = time.Time{}, time.Time{}
 	}
+	v.samples, v.heldUp = 0, 0
 }
 
 // A verdict is what the vitals say at a time.
@@ -46,7 +55,8 @@ type verdict struct {
 	hasAnswered bool
 	isSteady    bool
 	isStarved   bool
-	cappedAt    int // the limit that caps the rate, or 0
+	isCareful   bool // the ramp allows one message at a time
+	cappedAt    int  // the limit that caps the rate, or 0
 }
 
 func (b *inbox) verdict(now time.Time) verdict {
@@ -55,8 +65,9 @@ func (b *inbox) verdict(now time.Time) verdict {
 		hasAnswered: v.hasAnswered,
 		isSteady:    v.hasAcknowledged || v.hasAnswered && now.Sub(b.openedAt) >= steadyAfter,
 		isStarved:   !v.starvedSince.IsZero() && now.Sub(v.starvedSince) >= starvedAfter,
+		isCareful:   b.peak > 0 && b.ramp.wanted == 1 && (len(b.receipts) > 0 || b.backlog > 0),
 	}
-	if v.cappedAt.Sub(v.cappedSince) >= cappedAfter && now.Sub(v.cappedAt) < cappedLinger {
+	if now.Sub(v.cappedAt) < cappedLinger {
 		result.cappedAt = b.brokerLimit()
 	}
 	return result
@@ -110,6 +121,16 @@ func (m *monitor) review(terms Terms, judge func() verdict) {
 		})
 	} else {
 		m.show(m.failure)
+	}
+
+	if v.isCareful {
+		m.troubles.Begin(m.site, "careful",
+			fmt.Sprintf("%v may give messages up after another failure, so the source reads one for each commit, and "+
+				"those of earlier runs may be out of order", m.queue),
+			"mend what ends the flow, and wait until it has passed them; if the broker has a low limit of "+
+				"deliveries, raise that")
+	} else {
+		m.troubles.End("careful")
 	}
 
 	if v.cappedAt == 0 {

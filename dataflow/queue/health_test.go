@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow"
 )
 
@@ -93,5 +94,33 @@ func TestLimitThatCapsRateIsNamed(t *testing.T) {
 		b.in.addNumbers(120, 3000)
 		time.Sleep(time.Minute)
 		wantText(b.t, b.log.String(), finding, "max_inflight")
+	})
+}
+
+// TestLimitIsNamedDespiteQuickCommits has commits that come before a stall can show the limit.
+func TestLimitIsNamedDespiteQuickCommits(t *testing.T) {
+	onBench(t, &broker{limit: 10, hidesLength: true}, func(b *bench) {
+		b.config.CheckpointInterval = 100 * time.Millisecond
+		b.in.addNumbers(0, 1000)
+		b.start(b.copying(dataflow.AtLeastOnce))
+		time.Sleep(20 * time.Second)
+		wantText(b.t, b.log.String(), "allows only 10 unacknowledged messages", "max_inflight")
+	})
+}
+
+func TestFirstStartSubscribesBeforeItRuns(t *testing.T) {
+	onBench(t, &broker{openTime: 3 * time.Second}, func(b *bench) {
+		b.start(b.copying(dataflow.AtLeastOnce))
+		for b.job.Stats().Phase != stats.Running {
+			time.Sleep(10 * time.Millisecond)
+		}
+		for range 2 {
+			b.in.with(func() {
+				if n := len(b.in.subscriptions); n != 1 {
+					b.t.Errorf("got %d subscriptions, want 1", n)
+				}
+			})
+			time.Sleep(10 * time.Second)
+		}
 	})
 }

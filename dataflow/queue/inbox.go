@@ -67,7 +67,7 @@ type mark struct {
 	received uint64
 }
 
-// A hold keeps the watermark back while leases of earlier consumers expire; see [Terms.Disorder].
+// A hold keeps the watermark back while messages of earlier consumers return; see [Terms.Disorder] and [ramp].
 type hold struct {
 	until      time.Time // zero when all those messages have arrived
 	releasedAt uint64    // the deliveries that include them
@@ -125,22 +125,17 @@ func (b *inbox) isPaused() bool {
 	return b.terms.CanPause && (b.queuedBytes >= b.maxBytes || b.isBlocked)
 }
 
-// brokerLimit returns the broker's own limit of unacknowledged messages if that is the lowest one, or 0.
+// brokerLimit returns the most messages that a commit has found unacknowledged, unless that limit is the source's own.
 func (b *inbox) brokerLimit() int {
-	switch {
-	case b.ramp.window < b.window:
-		return 0
-	case b.pace.limit > 0 && b.pace.limit < b.window:
-		return b.pace.limit
-	case b.terms.Window == b.window:
-		return b.window
+	if most := b.pace.most; most < min(b.window, b.ramp.window) || most == b.terms.Window {
+		return most
 	}
 	return 0
 }
 
 // wider returns the window that the consumer should get now, or 0. The window must be full; see [Widener].
 func (b *inbox) wider(hasCommitted bool) int {
-	next := min(b.window, b.ramp.next(hasCommitted))
+	next := min(b.window, b.ramp.next(len(b.queued) == 0, hasCommitted))
 	if next <= b.ramp.window || b.room() > 0 || b.nextWindow > 0 || b.isBlocked {
 		return 0
 	}
@@ -149,7 +144,7 @@ func (b *inbox) wider(hasCommitted bool) int {
 
 // widen takes the result of wider, once the consumer has it. The stalls so far were not the broker's.
 func (b *inbox) widen(window int) {
-	b.ramp.window, b.pace.limit, b.pace.suspected, b.pace.stalled = window, 0, 0, 0
+	b.ramp.window, b.pace.limit, b.pace.suspected, b.pace.stalled, b.pace.waiting = window, 0, 0, 0, 0
 }
 
 // isFull reports whether no delivery can come before the next commit.
@@ -206,12 +201,15 @@ func (b *inbox) add(deliveries []Delivery, began, now time.Time) {
 	mean := bytes / len(deliveries)
 	b.meanBytes, b.peak = max(mean, (15*b.meanBytes+mean)/16), max(b.peak, len(b.receipts))
 	if b.pace.isFirstSinceAck() {
-		b.vitals.capped(b.pace.wasHeldUp(b.brokerLimit(), now), now)
+		b.vitals.sample(b.pace.wasHeldUp(b.brokerLimit(), now), now)
 	}
 	b.vitals.hasAnswered, b.vitals.starvedSince = true, time.Time{}
 	b.pace.received(len(b.receipts), now)
 
-	if began.After(b.hold.until) && !deliveries[len(deliveries)-1].Redelivered {
+	if returns > 0 && b.ramp.isPushed && b.hold.until.IsZero() { // returned messages may have changed their order
+		b.hold.until = b.openedAt
+	}
+	if !began.Before(b.hold.until) && !deliveries[len(deliveries)-1].Redelivered {
 		b.release()
 	}
 	b.ramp.received(returns, !b.hold.until.IsZero())
@@ -275,7 +273,7 @@ func (b *inbox) urge(now time.Time) (isUrgent bool, due time.Time) {
 	if pending == 0 {
 		return false, time.Time{}
 	}
-	isUrgent, due = b.pace.isDue(pending, min(b.window, b.ramp.next(false)), now)
+	isUrgent, due = b.pace.isDue(pending, min(b.window, b.ramp.next(true, false)), now)
 	if isUrgent || b.isBlocked || b.nextWindow > 0 && len(b.queued) == 0 {
 		b.pace.urged = b.taken()
 		return true, time.Time{}

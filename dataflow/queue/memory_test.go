@@ -18,6 +18,7 @@ import (
 // RabbitMQ does. With one it does so only when that expires, as SQS does.
 type broker struct {
 	lease       time.Duration
+	openTime    time.Duration
 	closeTime   time.Duration
 	limit       int  // of unacknowledged messages, of which it does not tell
 	hidesOrder  bool // it does not tell of the leases of earlier consumers
@@ -94,6 +95,7 @@ func (b *broker) Release(_ context.Context, name string) error {
 }
 
 func (b *broker) Subscribe(_ context.Context, s queue.Subscription) (queue.Consumer, error) {
+	time.Sleep(b.openTime)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.refusal != nil {
@@ -249,6 +251,18 @@ func (c *consumer) Close() error {
 	time.Sleep(c.closeTime)
 	c.with(func() {
 		c.open--
+		if c.maxDeliveries > 0 && c.lease == 0 { // as in a quorum queue, they go behind those that have been returned before
+			rank := func(m *stored) int {
+				switch {
+				case m.holder == c:
+					return 1
+				case m.Redelivered:
+					return 0
+				}
+				return 2
+			}
+			slices.SortStableFunc(c.messages, func(a, b *stored) int { return rank(a) - rank(b) })
+		}
 		for _, m := range c.messages {
 			if m.holder == c && c.lease == 0 {
 				m.holder = nil

@@ -14,6 +14,7 @@ type pace struct {
 	receivedAt time.Time
 	ackedAt    time.Time
 	waiting    int // unacknowledged messages at ackedAt, if the flow had taken them all
+	most       int // unacknowledged messages at any acknowledgement
 	stalled    int // unacknowledged messages at ackedAt, if none had come for a while
 	suspected  int // the value of stalled when deliveries last went on at once
 	limit      int // of the broker, or 0
@@ -23,7 +24,7 @@ type pace struct {
 const stallTime = 250 * time.Millisecond
 
 func (p *pace) acknowledged(outstanding int, isDrained bool, now time.Time) {
-	p.ackedAt, p.stalled, p.waiting = now, 0, 0
+	p.ackedAt, p.stalled, p.waiting, p.most = now, 0, 0, max(p.most, outstanding)
 	if p.limit > 0 { // a steady publisher may have feigned a lower one
 		p.limit = max(p.limit, outstanding)
 	}
@@ -41,7 +42,7 @@ func (p *pace) isFirstSinceAck() bool { return p.ackedAt.After(p.receivedAt) }
 // wasHeldUp reports whether the first delivery after an acknowledgement had waited for it, because of a limit: the flow
 // had nothing to do, and the delivery has come sooner after the acknowledgement than the last one before it.
 func (p *pace) wasHeldUp(limit int, now time.Time) bool {
-	return limit > 0 && p.waiting >= limit && now.Sub(p.ackedAt) < p.ackedAt.Sub(p.receivedAt)
+	return limit > 1 && p.waiting >= limit && now.Sub(p.ackedAt) < p.ackedAt.Sub(p.receivedAt)
 }
 
 func (p *pace) received(outstanding int, now time.Time) {

@@ -5,22 +5,23 @@ import "math"
 // A ramp limits the messages that a source fetches ahead from a broker with [Terms.MaxDeliveries]. It has no clock.
 //
 // If a flow ends, each message in its window loses a delivery, although at most one of them is to blame. So a consumer
-// begins with one message, and its window depends on the returns of the latest ones: it is whole for none, small for
-// one, and a single message for more.
+// begins with one message, and its window depends on the deliveries that the latest ones have left after this one: it
+// is small for two, and a single message for fewer.
 //
-// Invariant: a message loses at most two deliveries beside others, and never its last one. A broker repeats messages in
-// order, so those behind the latest one have no more returns than it has.
+// Invariant: no returned message has its last delivery beside others. A broker puts a returned message behind those
+// that wait to be repeated, so the messages behind the latest one have at most one more return than it has. For the same
+// reason, a window that is not whole changes the order if the flow ends again.
 type ramp struct {
 	maxDeliveries int  // 0 if the broker has no limit
 	isPushed      bool // the consumer is a [Widener], whose window cannot shrink
 
-	window      int
-	wanted      int  // the window that suits the latest messages
-	needsCommit bool // they have been returned, so one of them may end the flow again
+	window     int
+	wanted     int  // the window that suits the latest messages
+	isReturned bool // they have been returned, so one of them may end the flow again
 }
 
 const (
-	// smallWindow is the window for messages that have been returned once, as after any crash.
+	// smallWindow is the window for messages that have two more deliveries left.
 	smallWindow = 256
 	wholeWindow = math.MaxInt
 )
@@ -34,25 +35,26 @@ func newRamp(maxDeliveries int, isPushed bool) ramp {
 
 // received takes the most returns among some deliveries. IsHeld says that older messages may still come.
 func (r *ramp) received(returns int, isHeld bool) {
-	switch {
+	switch left := r.maxDeliveries - returns - 1; {
 	case r.maxDeliveries == 0:
 		r.wanted = wholeWindow
-	case returns > 1, returns+1 >= r.maxDeliveries, isHeld && !r.isPushed:
+	case left <= 0, left == 1 && returns > 0, isHeld && !r.isPushed:
 		r.wanted = 1
-	case returns == 1:
+	case left == 2 && returns > 0:
 		r.wanted = smallWindow
 	default:
 		r.wanted = wholeWindow
 	}
-	r.needsCommit = r.wanted != wholeWindow
+	r.isReturned = returns > 0
 	if !r.isPushed {
 		r.window = min(r.window, r.wanted)
 	}
 }
 
-// next returns the window that the consumer may have now.
-func (r *ramp) next(hasCommitted bool) int {
-	if r.needsCommit && !hasCommitted {
+// next returns the window that the consumer may have now. Returned messages must have been decoded for that, and for a
+// small window also committed.
+func (r *ramp) next(isDecoded, isCommitted bool) int {
+	if !isCommitted && r.isReturned && (!isDecoded || r.wanted != wholeWindow) {
 		return r.window
 	}
 	return max(r.window, r.wanted)

@@ -55,11 +55,7 @@ func (s *source) open(ctx context.Context, name string, offset []byte) (*reader,
 	if s.dedupeWithin > 0 {
 		s.site.Log.Info("drops repeated messages by their IDs", "within", s.dedupeWithin)
 	}
-	request := Subscription{Name: name, IsResumed: p.hasSubscribed, Window: s.window, Site: s.site}
-	if f, ok := operator.As[interface{ Fields() []string }](s.format); ok {
-		request.Fields = f.Fields()
-	}
-	f := startFeed(ctx, s, request, p.taken)
+	f := startFeed(ctx, s, s.request(name, p.hasSubscribed), p.taken)
 	return &reader{feed: f, position: p, dedupeWithin: s.dedupeWithin, onError: s.onError}, nil
 }
 

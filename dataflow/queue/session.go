@@ -82,7 +82,14 @@ func (s *session) receive(reading context.Context) error {
 	defer context.AfterFunc(reading, cancel)()
 	for ctx.Err() == nil {
 		var limit int
-		s.decide(func(b *inbox) { limit = b.nextLimit() })
+		var mayWiden bool
+		s.decide(func(b *inbox) { limit, mayWiden = b.nextLimit(), b.wider(false) > 0 })
+		if mayWiden {
+			if err := s.call(func(ctx context.Context) error { return s.widen(ctx, false) }); err != nil {
+				return err
+			}
+			continue
+		}
 		if limit == 0 {
 			select {
 			case <-s.hasRoom:
@@ -95,17 +102,8 @@ func (s *session) receive(reading context.Context) error {
 		if err != nil && ctx.Err() == nil {
 			return err
 		}
-		var mayWiden bool
-		s.feed.update(func() {
-			s.inbox.add(deliveries, began, time.Now())
-			mayWiden = s.inbox.wider(false) > 0
-		})
+		s.feed.update(func() { s.inbox.add(deliveries, began, time.Now()) })
 		s.review()
-		if mayWiden {
-			if err := s.call(func(ctx context.Context) error { return s.widen(ctx, false) }); err != nil {
-				return err
-			}
-		}
 	}
 	return nil
 }

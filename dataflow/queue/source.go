@@ -40,8 +40,9 @@ type source struct {
 	restoredName string // of the subscription in the latest checkpoint, if any
 
 	// Start sets the other fields.
-	site operator.Site
-	turn chan struct{} // has an element while a reader on this host consumes
+	site  operator.Site
+	early chan Consumer // has the result of subscribeEarly until a reader takes it
+	turn  chan struct{} // has an element while a reader on this host consumes
 }
 
 var _ interface {
@@ -123,7 +124,7 @@ func (s *source) DescribeSplit(_ operator.Split, offset []byte) (name, where str
 }
 
 func (s *source) Start(ctx context.Context, site operator.Site) error {
-	s.site, s.turn = site, make(chan struct{}, 1)
+	s.site, s.turn, s.early = site, make(chan struct{}, 1), make(chan Consumer, 1)
 	if err := operator.RoleFormat.Start(ctx, site, s.format); err != nil {
 		return err
 	}
@@ -131,7 +132,43 @@ func (s *source) Start(ctx context.Context, site operator.Site) error {
 		site.Log.Warn("the flow acknowledges messages, but keeps no state, so a stop or a crash loses their part in " +
 			"open windows and totals; run it with -state")
 	}
-	return s.checkStart(ctx, site)
+	if err := s.checkStart(ctx, site); err != nil {
+		return err
+	}
+	return s.subscribeEarly(ctx)
+}
+
+func (s *source) request(name string, isResumed bool) Subscription {
+	request := Subscription{Name: name, IsResumed: isResumed, Window: s.window, Site: s.site}
+	if f, ok := operator.As[interface{ Fields() []string }](s.format); ok {
+		request.Fields = f.Fields()
+	}
+	return request
+}
+
+// subscribeEarly connects the first consumer of a new state, if the broker keeps messages only from then on. A flow is
+// ready before its readers open, and would miss what is published in between. On several hosts, the one that will read
+// is not known yet.
+func (s *source) subscribeEarly(attempt context.Context) error {
+	if _, ok := s.queue.(Releaser); !ok || s.site.Restored != 0 || s.site.Host != "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(attempt, callTimeout)
+	defer cancel()
+	c, err := s.queue.Subscribe(ctx, s.request(s.subscriptionName(s.site.State, s.site.Step), false))
+	if err != nil {
+		return markStartError(s.queue, err)
+	}
+	early := s.early
+	early <- c
+	context.AfterFunc(attempt, func() {
+		select {
+		case c := <-early:
+			_ = c.Close() // it has acknowledged nothing
+		default:
+		}
+	})
+	return nil
 }
 
 func hasTemporaryState(site operator.Site) bool {

@@ -199,7 +199,7 @@ func (t Topics) Subscribe(ctx context.Context, s queue.Subscription) (queue.Cons
 	if own := conn.granted.Properties.SessionExpiryInterval; own != nil && *own < t.server.expiry() {
 		c.troubles.Begin(s.Site, "expiry",
 			fmt.Sprintf("the broker keeps messages of %v for only %v after a stop", t, time.Duration(*own)*time.Second),
-			"raise its limit for sessions, or ask for no longer a session expiry")
+			"raise its limit for sessions, or set the session expiry (session_expiry in SQL) to that time")
 	}
 	// The answers come behind the messages that the session has, so Receive checks them.
 	if _, err = conn.send(ctx, t.requests(conn.granted)...); err == nil {

@@ -80,6 +80,9 @@ func (q Queue) checkType(c *connection) (queueType, error) {
 const (
 	// defaultDeliveryLimit is that of a quorum queue. AMQP does not tell a queue's own.
 	defaultDeliveryLimit = 20
+	// assumedDeliveries suits all limits from 3 on. A higher number would keep the order through more restarts, but
+	// lose messages of queues with a low limit.
+	assumedDeliveries = 4
 	// takeBackTime is how long the server may take to give up a consumer. That on a node which hangs takes longest: up
 	// to 75 seconds with the default net_ticktime.
 	takeBackTime = 90 * time.Second
@@ -126,7 +129,7 @@ func (c *consumer) start(window int) (err error) {
 	if c.queueType == classicType {
 		return c.consumeClassic(window)
 	}
-	c.terms.MaxDeliveries = defaultDeliveryLimit
+	c.terms.MaxDeliveries = assumedDeliveries
 	return c.consume(1, 0, false)
 }
 
