@@ -20,6 +20,7 @@ type retention struct {
 	maxAge            time.Duration
 	maxMsgs, maxBytes uint64
 	hasTTL            bool   // messages may expire by themselves
+	hasMarkers        bool   // the server leaves a notice then
 	largest           uint64 // the most bytes of a message
 
 	now, created      time.Time
@@ -31,7 +32,7 @@ func retentionOf(info *jetstream.StreamInfo, maxPayload int64, now time.Time) re
 	c := &info.Config
 	r := retention{
 		isFiltered: c.Mirror != nil && hasFilter(c.Mirror), replaces: c.MaxMsgsPerSubject > 0,
-		maxAge: c.MaxAge, hasTTL: c.AllowMsgTTL,
+		maxAge: c.MaxAge, hasTTL: c.AllowMsgTTL, hasMarkers: c.SubjectDeleteMarkerTTL > 0,
 		largest: uint64(cmp.Or(max(0, int64(c.MaxMsgSize)), maxPayload)) + storedOverhead,
 		now:     cmp.Or(info.TimeStamp, now), created: info.Created,
 		msgs: info.State.Msgs, bytes: info.State.Bytes, last: info.State.LastSeq,

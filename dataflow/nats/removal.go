@@ -13,3 +13,9 @@ func marksRemoval(h nats.Header) bool {
 
 // isRemoval reports whether a message is only a notice of removal.
 func isRemoval(h nats.Header, body []byte) bool { return len(body) == 0 && marksRemoval(h) }
+
+// expires reports whether a message has a TTL of its own.
+func expires(h nats.Header) bool {
+	ttl := h.Get(jetstream.MsgTTLHeader)
+	return ttl != "" && ttl != "never"
+}

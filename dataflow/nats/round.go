@@ -61,6 +61,10 @@ func (t *tableReader) readTable(ctx context.Context, in intake, add func(entry) 
 	defer in.Trim()
 	decode := func(d *delivery) error {
 		e := entryOf(d)
+		// Some clients allow a TTL for the keys of each bucket, so only a key that has one is refused.
+		if r := &t.batch.view.retention; r.hasTTL && !r.hasMarkers && !e.isDeleted && expires(d.Header) {
+			return t.feed.stream.errSilentExpiry("the TTL of its keys")
+		}
 		if d.isOld {
 			e = entry{key: e.key, isCheck: true, time: t.at.lastTime}
 		}

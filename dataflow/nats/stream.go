@@ -67,11 +67,16 @@ func (s Stream) checkConfig(c *jetstream.StreamConfig) error {
 		return operator.Permanent(fmt.Errorf("%s has the retention %v, which removes messages when they are consumed; "+
 			"create a durable pull consumer, and %s", s.title(), c.Retention,
 			remedy.Say("pass Server.Consumer to queue.Read")))
-	case s.isBucket && (c.MaxAge > 0 || c.AllowMsgTTL) && c.SubjectDeleteMarkerTTL == 0:
-		return operator.Permanent(fmt.Errorf("%s lets keys expire without telling its readers; remove its TTL, or "+
-			"from NATS 2.11 give it a TTL for limit markers", s.title()))
+	case s.isBucket && c.MaxAge > 0 && c.SubjectDeleteMarkerTTL == 0:
+		return s.errSilentExpiry("its TTL")
 	}
 	return nil
+}
+
+// errSilentExpiry returns the error for a bucket whose keys have some TTL, but leave no markers.
+func (s Stream) errSilentExpiry(ttl string) error {
+	return operator.Permanent(fmt.Errorf("%s lets keys expire without telling its readers; remove %s, or "+
+		"from NATS 2.11 give it a TTL for limit markers", s.title(), ttl))
 }
 
 // warnOfConfig reports filters that match nothing, and memory storage.

@@ -176,6 +176,26 @@ func TestBucketWithTTL(t *testing.T) {
 	m.wantRows(map[string]int{"stays": 1, "later": 3})
 }
 
+// The Python client allows a TTL for the keys of each bucket that it creates, and asks for no markers.
+func TestBucketThatOnlyAllowsTTL(t *testing.T) {
+	f := shared(t)
+	m := newMirror(f, jetstream.KeyValueConfig{})
+	config := m.stream.CachedInfo().Config
+	config.AllowMsgTTL = true
+	_, err := f.js.UpdateStream(t.Context(), config)
+	must(t, err)
+	m.run().put("stays", 1)
+	m.wantRows(map[string]int{"stays": 1})
+	_, err = m.kv.Create(t.Context(), "goes", []byte("2"), jetstream.KeyTTL(time.Hour))
+	must(t, err)
+	wantText(t, m.end(), "the TTL of its keys", "limit markers")
+
+	config.SubjectDeleteMarkerTTL = time.Hour
+	_, err = f.js.UpdateStream(t.Context(), config)
+	must(t, err)
+	m.run().wantRows(map[string]int{"stays": 1, "goes": 2})
+}
+
 // Changes travel between hosts, and a sweep that has lost its mark would delete nothing.
 func TestChangeKeepsItsMark(t *testing.T) {
 	c, err := codec.For[Change[int]]()
