@@ -12,6 +12,7 @@ type Split struct {
 	operator.Split
 	Offset    []byte             // nil for the start of the split
 	Watermark operator.Timestamp // no record has an earlier event time
+	Withheld  operator.Timestamp // see [snapshot.SplitOffset]
 	Done      bool               // an earlier attempt has read all of it; checkpoints still list it
 	Host      string             // the only host that can read it; "" if any can
 }
@@ -20,7 +21,7 @@ type Split struct {
 func SplitOf(s snapshot.SplitOffset) Split {
 	return Split{
 		Split: operator.Split{ID: s.ID, Payload: s.Payload}, Offset: s.Offset, Done: s.Done,
-		Watermark: operator.Timestamp(s.Watermark), Host: s.Host,
+		Watermark: operator.Timestamp(s.Watermark), Withheld: operator.Timestamp(s.Withheld), Host: s.Host,
 	}
 }
 
@@ -28,7 +29,7 @@ func SplitOf(s snapshot.SplitOffset) Split {
 func (s Split) Offsets(step string) snapshot.SplitOffset {
 	return snapshot.SplitOffset{
 		Step: step, ID: s.ID, Payload: s.Payload,
-		Offset: s.Offset, Done: s.Done, Watermark: int64(s.Watermark), Host: s.Host,
+		Offset: s.Offset, Done: s.Done, Watermark: int64(s.Watermark), Withheld: int64(s.Withheld), Host: s.Host,
 	}
 }
 

@@ -183,6 +183,9 @@ func eachWatermark(t *snapshot.TaskSnapshot, f func(step string, at *int64)) {
 func eachStoredWatermark(t *snapshot.TaskSnapshot, visit func(step string, at *int64)) {
 	for i := range t.Splits {
 		visit(t.Splits[i].Step, &t.Splits[i].Watermark)
+		if t.Splits[i].Withheld != 0 {
+			visit(t.Splits[i].Step, &t.Splits[i].Withheld)
+		}
 	}
 	for i, step := range t.Steps {
 		if i == 0 {

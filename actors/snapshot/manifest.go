@@ -76,6 +76,9 @@ type SplitOffset struct {
 	Host      string // the only host that can read the split; empty if any host can
 	Preloaded bool   // the source is preloaded, and the checkpoint has all that the others have waited for
 	Reserved  string // what the service of the source keeps for the split; see operator.Reserver
+
+	// Withheld is the watermark that the records have reached while their reader holds it back, or 0.
+	Withheld int64 `json:",omitempty"`
 }
 
 // IsPreloaded reports whether the splits of a source say that it has been preloaded.

@@ -139,8 +139,6 @@ func TestRestartsMakeNothingLate(t *testing.T) {
 				b.config.Faults = nil
 				b.start(b.counting(eventTime))
 				time.Sleep(time.Minute)
-				b.in.addNumbers(601, 602)
-				time.Sleep(20 * time.Second)
 				b.wantOutput(slices.Repeat([]int{10}, 60))
 				if isCareful := strings.Contains(b.log.String(), "reads one for each commit"); isCareful != (kills > 1) {
 					b.t.Errorf("the flow has said that it reads few messages: %t", isCareful)
@@ -148,6 +146,25 @@ func TestRestartsMakeNothingLate(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestWatermarkOutlivesHold stops a flow that has read all messages, but has yet to release its watermark.
+func TestWatermarkOutlivesHold(t *testing.T) {
+	onBench(t, &broker{lease: 30 * time.Second}, func(b *bench) {
+		b.in.addNumbers(0, 5)
+		b.start(b.counting(eventTime))
+		time.Sleep(time.Second)
+		b.kill()
+		b.in.addNumbers(5, 21)
+		b.start(b.counting(eventTime))
+		time.Sleep(time.Second)
+		b.stopCleanly()
+		b.wantOutput(nil)
+
+		b.start(b.counting(eventTime))
+		time.Sleep(time.Minute)
+		b.wantOutput([]int{10, 10})
+	})
 }
 
 // TestUnrepeatableMessagesAreKept overfills the buffer, and then breaks the connection.

@@ -92,7 +92,7 @@ func newInbox(
 	if terms.Window > 0 {
 		b.window, b.maxWindow = min(window, terms.Window), min(maxWindow, terms.Window)
 	}
-	if terms.Disorder > 0 {
+	if terms.Disorder > 0 || r.isPushed { // an earlier run may have changed the order of returned messages
 		b.hold.until = now.Add(terms.Disorder)
 	}
 	return b

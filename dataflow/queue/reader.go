@@ -25,7 +25,8 @@ type reader struct {
 	isUrgent bool
 	isHeld   bool
 
-	hasFailed bool // the intake has a refusal that ends the flow
+	hasReported bool // whether it holds the watermark, which an earlier run may have left held
+	hasFailed   bool // the intake has a refusal that ends the flow
 }
 
 var _ interface {
@@ -73,8 +74,8 @@ func (r *reader) read(ctx context.Context, in intake, decode decoder) error {
 		if isAtEnd {
 			in.ReachEnd(news.end)
 		}
-		hasChanged := news.isHeld != r.isHeld || news.isConnected && !r.position.hasSubscribed
-		r.isUrgent, r.isHeld = news.isUrgent, news.isHeld
+		hasChanged := !r.hasReported || news.isHeld != r.isHeld || news.isConnected && !r.position.hasSubscribed
+		r.isUrgent, r.isHeld, r.hasReported = news.isUrgent, news.isHeld, true
 		r.position.hasSubscribed = r.position.hasSubscribed || news.isConnected
 		if news.taken > 0 || r.hasFailed || isAtEnd || hasChanged || r.isUrgent {
 			return nil

@@ -3,6 +3,7 @@ package task
 import (
 	"time"
 
+	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
@@ -91,6 +92,25 @@ func newSplitTime(disorder time.Duration, watermark operator.Timestamp) splitTim
 		s.latest = watermark.Add(disorder)
 	}
 	return s
+}
+
+// resumeSplitTime continues from a checkpoint or a move. A hold lasts until the new reader ends it, and the watermark
+// then passes the records that have come meanwhile.
+func resumeSplitTime(disorder time.Duration, from message.Split) splitTime {
+	s := newSplitTime(disorder, from.Watermark)
+	if from.Withheld != 0 && from.Withheld > from.Watermark {
+		s.hold(true)
+		s.latest = from.Withheld.Add(disorder)
+	}
+	return s
+}
+
+// withheld returns the watermark that a hold keeps back, or 0.
+func (s *splitTime) withheld() operator.Timestamp {
+	if !s.isHeld || s.latest == operator.MinTimestamp || s.latest.Add(-s.disorder) <= s.held {
+		return 0
+	}
+	return s.latest.Add(-s.disorder)
 }
 
 // observe records the event times of a batch.

@@ -363,7 +363,7 @@ func (t *Task) returnSplits(count int) {
 		returned, s.finished = s.finished, nil
 	}
 	for _, split := range slices.Clone(s.splits[len(s.splits)-min(count, len(s.splits)):]) {
-		split.Watermark = split.time.watermark()
+		split.Watermark, split.Withheld = split.time.watermark(), split.time.withheld()
 		if split.reader != nil {
 			s.closeReader(split)
 		}
