@@ -247,11 +247,17 @@ deep/brokers:
 	$(WITH_SERVERS) $(call all_cases,$(call long,./dataflow/brokers/... ./dataflow/nats))
 
 PARTS += queues
-about.queues := Put NATS and each queue through 30 faults on one server and on a cluster, and through a backlog of a million messages
+about.queues := Put NATS and each queue through 30 faults, and through a backlog of a million messages
 paths.queues := $(paths.brokers) dataflow/queue test/queues
 deep/queues:
-	$(WITH_SERVERS) $(PART) 'go test $(SLOW) -run Faults ./test/queues -long' \
+	$(WITH_SERVERS) $(PART) 'go test $(SLOW) -run ^TestFaults ./test/queues -long' \
 		then 'go test $(SLOW) -run Memory ./test/queues -long'
+
+PARTS += queue-clusters
+about.queue-clusters := Put NATS and each queue through 30 faults of a cluster, and restart flows on bad messages
+paths.queue-clusters := $(paths.queues)
+deep/queue-clusters:
+	$(WITH_SERVERS) $(PART) 'go test $(TEST) -timeout 2h -run ClusterFaults ./test/queues -long'
 
 PARTS += databases
 about.databases := Test the sink on SQLite, MariaDB and MySQL with 30 faults for each, and all sinks of tables

@@ -98,6 +98,8 @@ func queuesDigest(out string) string {
 	for _, source := range []struct{ name, title string }{
 		{"nats-stream", "NATS, a stream"},
 		{"nats-consumer", "NATS, a work queue"},
+		{"nats-cluster-stream", "NATS, a replicated stream"},
+		{"nats-cluster-queue", "NATS, a replicated work queue"},
 		{"rabbitmq", "RabbitMQ"},
 		{"mqtt", "Mosquitto"},
 		{"redis", "Redis"},
