@@ -10,12 +10,16 @@
 // nothing, but a message that was committed and not yet acknowledged comes again. The flow is at least once, or with
 // [Deduplicate] exactly once within a stated time.
 //
-// A source has one consumer, so messages keep the broker's order. It asks for a commit when half of its [Window] is
-// unacknowledged. If the messages of a window do not fit its buffer, it subscribes again with a smaller one. While the
-// broker is away it reconnects, and the rest of the flow goes on.
+// A source has one consumer, so messages keep the order of their delivery. It asks for a commit when half of its
+// [Window] is unacknowledged. If the messages of a window do not fit its buffer, it stops reading, or subscribes again
+// with a smaller one. While the broker is away it reconnects, and the rest of the flow goes on.
 //
-// The gauge lag has the number of waiting messages, lag_seconds the age of the oldest if the broker tells its time, and
-// unacknowledged the part of the window in use. The counters are redelivered and reconnects.
+// If the broker gives a message up after some deliveries, the source fetches few returned messages ahead. So restarts
+// use up only the deliveries of a message that ends the flow, but a second one may change the order of the others.
+//
+// The gauge lag has the number of waiting messages, lag_seconds the age of the oldest, and unacknowledged the part of
+// the window in use. The counters are redelivered, removals and reconnects. With [Deduplicate], redelivered_late counts
+// the repeats that have come behind the watermark.
 //
 // # Writing
 //
