@@ -60,7 +60,7 @@ func manifestOf(g Generation, id uint64, refs []Ref) *Manifest {
 		Tasks: []TaskSnapshot{{
 			Vertex: "split → count", Steps: []string{"split", "count"}, Watermark: -7,
 			Watermarks: []int64{-5, -7},
-			Splits:     []SplitOffset{{"lines", "0", []byte("a.txt"), []byte{7}, true, 12, "a", false, ""}},
+			Splits:     []SplitOffset{{"lines", "0", []byte("a.txt"), []byte{7}, true, 12, "a", false, "", 15}},
 			Commits:    []PendingCommit{{Step: "out", Token: []byte("token"), Host: "a"}},
 			States:     []StateSnapshot{{"count", "n", "v2 string", "v2 int", "aggregate: count", refs}},
 		}},

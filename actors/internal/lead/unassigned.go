@@ -26,9 +26,12 @@ type unassignedSplits struct {
 func (s *Splits) unassigned() unassignedSplits {
 	known := map[*source][]snapshot.SplitOffset{}
 	for _, src := range s.sources {
-		for _, split := range slices.Concat(src.assigner.unassigned, src.finished) {
-			known[src] = append(known[src], split.Offsets(src.step.Name))
+		splits := slices.Concat(src.assigner.unassigned, src.finished)
+		offsets := make([]snapshot.SplitOffset, len(splits))
+		for i, split := range splits {
+			offsets[i] = split.Offsets(src.step.Name)
 		}
+		known[src] = offsets
 	}
 	return unassignedSplits{known: known}
 }
