@@ -1,6 +1,6 @@
 package queue
 
-// Commits tell a source how far the sinks are. The engine acknowledges a commit while they still make their part of
+// A commits value tells how far the sinks are. The engine acknowledges a commit while they still make their part of
 // it, but begins the next one only when they have.
 type commits struct {
 	durable  uint64 // the deliveries of the latest commit

@@ -50,7 +50,7 @@ func (v *vitals) sample(isHeldUp bool, now time.Time) {
 	v.samples, v.heldUp = 0, 0
 }
 
-// A verdict is what the vitals say at a time.
+// A verdict is the state of a consumer at one time.
 type verdict struct {
 	hasAnswered bool
 	isSteady    bool
@@ -73,7 +73,7 @@ func (b *inbox) verdict(now time.Time) verdict {
 	return result
 }
 
-// A monitor shows what a source waits for, through all its consumers. A subscription alone ends no wait, because a
+// A monitor shows the waits of a source through all its consumers. A subscription alone ends no wait, because a
 // broker may accept each one and then drop it.
 type monitor struct {
 	queue    Queue

@@ -9,8 +9,8 @@ import "math"
 // is small for two, and a single message for fewer.
 //
 // Invariant: no returned message has its last delivery beside others. A broker puts a returned message behind those
-// that wait to be repeated, so the messages behind the latest one have at most one more return than it has. For the same
-// reason, a window that is not whole changes the order if the flow ends again.
+// that wait to be repeated, so the messages behind the latest one have at most one more return than it has. For the
+// same reason, a window that is not whole changes the order if the flow ends again.
 type ramp struct {
 	maxDeliveries int  // 0 if the broker has no limit
 	isPushed      bool // the consumer is a [Widener], whose window cannot shrink

@@ -27,7 +27,7 @@ func (s Server) sendScout(ctx context.Context) (_ *scout, hasFound bool, err err
 	return sc, conn.granted.SessionPresent, nil
 }
 
-// isDisplaced reports whether the source's connection has ended that of the scout.
+// isDisplaced reports whether the source's connection has ended the scout's.
 func (s *scout) isDisplaced(ctx context.Context, source *connection) bool {
 	if s.conn == nil || !source.granted.SessionPresent || s.conn.roundTrip(ctx) == nil {
 		return false

@@ -260,7 +260,7 @@ func (c *census) addGhost() {
 	c.ghosts++
 }
 
-// update takes the number of all consumers, and returns that of strangers. If one has left, it assumes a ghost.
+// update takes the number of all consumers, and returns the number of strangers. One that has left counts as a ghost.
 func (c *census) update(consumers int) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()

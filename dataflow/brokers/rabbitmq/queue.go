@@ -78,7 +78,7 @@ func (q Queue) checkType(c *connection) (queueType, error) {
 }
 
 const (
-	// defaultDeliveryLimit is that of a quorum queue. AMQP does not tell a queue's own.
+	// defaultDeliveryLimit applies to a quorum queue without its own limit, which AMQP does not tell.
 	defaultDeliveryLimit = 20
 	// assumedDeliveries suits all limits from 3 on. A higher number would keep the order through more restarts, but
 	// lose messages of queues with a low limit.
@@ -90,8 +90,8 @@ const (
 	leaveTime = time.Second
 )
 
-// Subscribe connects a consumer, whether or not the queue counts others: it counts that of a dead node until the node
-// returns.
+// Subscribe connects a consumer, whether or not the queue counts others: it counts a dead node's consumer until the
+// node returns.
 func (q Queue) Subscribe(ctx context.Context, s queue.Subscription) (queue.Consumer, error) {
 	c := &consumer{
 		queue: q, name: s.Name, site: s.Site, census: censusOf(q, s.Name),

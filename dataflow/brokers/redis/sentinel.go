@@ -24,7 +24,7 @@ const (
 	watchPeriod = 250 * time.Millisecond
 )
 
-// A view is what a Sentinel knows of a master. Each failover raises the epoch.
+// A view is a master's address according to one Sentinel. Each failover raises the epoch.
 type view struct {
 	address string
 	epoch   int64

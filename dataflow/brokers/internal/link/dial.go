@@ -36,7 +36,7 @@ type Route struct {
 	config *tls.Config // nil without TLS
 }
 
-// Resolve reads the secrets and the files of TLS. Each connection needs that anew, because they are rotated.
+// Resolve reads the secrets and the files of TLS. Call it for each connection, because they are rotated.
 func (s Server) Resolve() (Route, error) {
 	p, err := s.resolve()
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
-// Metadata is what a broker delivers beside the payload of a message.
+// Metadata has the parts of a message other than its payload.
 type Metadata struct {
 	Topic  string
 	ID     string // empty if the message has none

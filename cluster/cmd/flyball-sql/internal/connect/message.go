@@ -12,7 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/connector/rowformat"
 )
 
-// This file has what the connectors for messages share.
+// This file has the columns and formats that the connectors for messages share.
 
 // sourceLayout reads the options for the parts that all messages have, and for some more.
 func sourceLayout(t *connector.Table, more ...rowformat.Part) rowformat.Layout {
