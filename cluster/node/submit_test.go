@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"connectrpc.com/connect"
 	"google.golang.org/protobuf/proto"
@@ -242,7 +243,10 @@ func TestLostDuringSubmission(t *testing.T) {
 		code connect.Code
 		lose func(tc *testCluster, leave func())
 	}{
-		{"client", connect.CodeCanceled, func(_ *testCluster, leave func()) { leave() }},
+		{"client", connect.CodeCanceled, func(_ *testCluster, leave func()) {
+			leave()
+			time.Sleep(100 * time.Millisecond) // of virtual time; the client has its error before the node notices
+		}},
 		{"other node", connect.CodeUnavailable, func(tc *testCluster, _ func()) {
 			tc.nodes["a"].network.Lose("b", errors.New("it is silent"))
 		}},
