@@ -25,7 +25,8 @@ import (
 
 // A Server says how to reach a broker. As a field of a flow's parameters it becomes flags.
 type Server struct {
-	URL      string     `help:"mqtt://HOST:PORT,HOST:PORT, or mqtts:// for TLS, or env:NAME or @FILE" default:"mqtt://localhost"`
+	// URL may have the nodes of a cluster, separated by commas, as in mqtt://a,b:1884.
+	URL      string     `help:"mqtt://HOST:PORT, or mqtts:// for TLS, or env:NAME or @FILE" default:"mqtt://localhost"`
 	User     string     `help:"user"`
 	Password secret.Ref `help:"password, as env:NAME or @FILE"`
 

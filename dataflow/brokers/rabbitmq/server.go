@@ -24,7 +24,7 @@ import (
 type Server struct {
 	// URL has the virtual host as its path. The scheme amqps demands TLS. The nodes of a cluster are separated by
 	// commas, as in amqp://a,b:5673/shop.
-	URL string `help:"amqp://HOST:PORT,HOST:PORT/VHOST, or amqps:// for TLS, or env:NAME or @FILE" default:"amqp://localhost"`
+	URL string `help:"amqp://HOST:PORT/VHOST, or amqps:// for TLS, or env:NAME or @FILE" default:"amqp://localhost"`
 
 	// Without User and Password, the client logs in by its certificate if it has one, and otherwise as guest.
 	User     string     `help:"user; guest by default"`

@@ -29,7 +29,7 @@ import (
 type Server struct {
 	// URL has the number of the database as its path. The scheme rediss demands TLS. For Sentinel it has the form
 	// redis+sentinel://HOST:PORT,HOST:PORT/MASTER/DATABASE, with the hosts of the Sentinels.
-	URL      string     `help:"redis://HOST:PORT/DATABASE, or redis+sentinel://HOST,HOST/MASTER/DATABASE, with rediss for TLS, or env:NAME or @FILE" default:"redis://localhost"`
+	URL      string     `help:"redis://HOST:PORT/DATABASE, or rediss:// for TLS, or env:NAME or @FILE" default:"redis://localhost"`
 	User     string     `help:"user, if it is not the default one"`
 	Password secret.Ref `help:"password, as env:NAME or @FILE"`
 
