@@ -28,12 +28,15 @@ type consumer struct {
 	// MQTT demands acknowledgements in the order of arrival, also for messages that the flow does not get.
 	owing sync.Mutex
 	owed  []debt
+	// hasSettled says that the connection has acknowledged a message of the flow.
+	hasSettled bool
 }
 
 // A debt is a message that has not been acknowledged.
 type debt struct {
 	packetID  uint16
 	isLeftOut bool
+	isRepeat  bool
 }
 
 func newConsumer(conn *connection, sc *scout, t Topics, site operator.Site, vacate func()) *consumer {
@@ -85,7 +88,7 @@ func (c *consumer) Receive(ctx context.Context, limit int) ([]queue.Delivery, er
 			leftOut++
 		}
 		if m.QoS > 0 {
-			debts = append(debts, debt{m.PacketID, !isWanted})
+			debts = append(debts, debt{m.PacketID, !isWanted, m.Duplicate})
 		} else if isWanted {
 			unsafe++
 		}
@@ -167,7 +170,7 @@ func deliveryOf(m *packets.Publish) queue.Delivery {
 func (c *consumer) settle(ctx context.Context, debts []debt, n int) error {
 	c.owing.Lock()
 	defer c.owing.Unlock()
-	c.owed = append(c.owed, debts...)
+	c.owed, c.hasSettled = append(c.owed, debts...), c.hasSettled || n > 0
 	var acks []packets.Packet
 	for ; len(c.owed) > 0 && (n > 0 || c.owed[0].isLeftOut); c.owed = c.owed[1:] {
 		if !c.owed[0].isLeftOut {
@@ -199,8 +202,22 @@ func (c *consumer) Backlog(ctx context.Context) (int64, error) {
 	return queue.UnknownBacklog, c.roundTrip(ctx)
 }
 
+// warnOfReturns reports a connection that only returns repeated messages, as in a loop of restarts.
+func (c *consumer) warnOfReturns() {
+	c.owing.Lock()
+	defer c.owing.Unlock()
+	if !c.hasSettled && len(c.owed) > 1 && c.owed[0].isRepeat {
+		c.troubles.Begin(c.site, "returns",
+			fmt.Sprintf("the source returns repeated messages of %v again, and a quorum session of RabbitMQ drops "+
+				"them all after 20 repeats", c.topics),
+			"mend the flow before it starts again; on RabbitMQ, give the queues mqtt-subscription-* a policy with "+
+				"delivery-limit -1")
+	}
+}
+
 func (c *consumer) Close() error {
 	defer c.vacate()
+	c.warnOfReturns()
 	c.stopWatching()
 	c.watcher.Wait()
 	c.troubles.EndAll()

@@ -3,6 +3,7 @@
 package mqtt
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/flyball-stream/flyball/dataflow/brokers/internal/drivertest"
@@ -137,4 +138,26 @@ func TestRabbitMQPlugin(t *testing.T) {
 		c.Ack(10)
 	}
 	f.WantCount("lost_sessions", 0)
+	c.Leave()
+	f.wantWarningOfReturns()
+}
+
+func TestRepeatedReturnsGetWarning(t *testing.T) { shared(t).wantWarningOfReturns() }
+
+// wantWarningOfReturns leaves twice with the same unacknowledged messages.
+func (f *fixture) wantWarningOfReturns() {
+	const warning = "returns repeated messages"
+	c := f.Subscribe(f.from)
+	f.publish(f.Name, "a", "b")
+	c.Want("a", "b")
+	c.Leave()
+	if strings.Contains(f.Troubles(), warning) {
+		f.t.Error("the first return has a warning")
+	}
+	c = f.Subscribe(f.from)
+	c.Want("a", "b")
+	c.Leave()
+	if !strings.Contains(f.Troubles(), warning) {
+		f.t.Errorf("got the troubles %q, want a warning of the second return", f.Troubles())
+	}
 }
