@@ -14,8 +14,8 @@
 // [Window] is unacknowledged. If the messages of a window do not fit its buffer, it stops reading, or subscribes again
 // with a smaller one. While the broker is away it reconnects, and the rest of the flow goes on.
 //
-// If the broker gives a message up after some deliveries, the source fetches few returned messages ahead. So restarts
-// use up only the deliveries of a message that ends the flow, but a second one may change the order of the others.
+// If the driver sets [Terms.MaxDeliveries], the source fetches few returned messages ahead. So restarts use up only the
+// deliveries of a message that ends the flow, but a second restart may change the order of the others.
 //
 // The gauge lag has the number of waiting messages, lag_seconds the age of the oldest, and unacknowledged the part of
 // the window in use. The counters are redelivered, removals and reconnects. With [Deduplicate], redelivered_late counts
