@@ -3,8 +3,8 @@ package queue
 // A commits value tells how far the sinks are. The engine acknowledges a commit while they still make their part of
 // it, but begins the next one only when they have.
 type commits struct {
-	durable  uint64 // the deliveries of the latest commit
-	written  uint64 // those of the one before, whose results the sinks have
+	durable  uint64 // the position of the latest commit
+	written  uint64 // the position of the commit before it, which all sinks have finished
 	isWanted bool   // the source has asked for another one
 }
 

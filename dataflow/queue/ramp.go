@@ -8,9 +8,9 @@ import "math"
 // begins with one message, and its window depends on the deliveries that the latest ones have left after this one: it
 // is small for two, and a single message for fewer.
 //
-// Invariant: no returned message has its last delivery beside others. A broker puts a returned message behind those
-// that wait to be repeated, so the messages behind the latest one have at most one more return than it has. For the
-// same reason, a window that is not whole changes the order if the flow ends again.
+// Invariant: a returned message is alone in the window during its last delivery. A broker requeues a returned message
+// behind the earlier returns, so the next messages have at most one more return than the latest one. The window allows
+// for that one. The requeueing also changes the order if the flow ends while the window is small.
 type ramp struct {
 	maxDeliveries int  // 0 if the broker has no limit
 	isPushed      bool // the consumer is a [Widener], whose window cannot shrink

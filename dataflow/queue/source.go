@@ -146,9 +146,9 @@ func (s *source) request(name string, isResumed bool) Subscription {
 	return request
 }
 
-// subscribeEarly connects the first consumer of a new state, if the broker keeps messages only from then on. A flow is
-// ready before its readers open, and would miss what is published in between. On several hosts, the one that will read
-// is not known yet.
+// subscribeEarly connects the first consumer of a new state, because a broker with sessions keeps messages only from
+// then on. A flow is ready before its readers open, so it would miss the messages of that gap. A flow on several hosts
+// does not subscribe early, since its reading host is not known yet.
 func (s *source) subscribeEarly(attempt context.Context) error {
 	if _, ok := s.queue.(Releaser); !ok || s.site.Restored != 0 || s.site.Host != "" {
 		return nil

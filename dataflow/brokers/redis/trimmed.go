@@ -7,9 +7,9 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 )
 
-// Redis does not say which entries it has trimmed. A source compares two counts: the entries that have left the stream,
-// and those that the group has passed. Redis 7 gets the second wrong: it neither stores nor replicates it, and forgets
-// to add trimmed entries. So the source counts along, and corrects that server.
+// Redis does not say which entries it has trimmed. A source has lost some if more entries have left the stream than its
+// group has passed. Redis 7 miscounts the passed entries: it neither stores nor replicates their number, and leaves out
+// trimmed ones. So the source keeps its own count, and corrects that server.
 
 // A mark says how many entries of a stream a group has passed when it is at an ID.
 type mark struct {
@@ -17,7 +17,7 @@ type mark struct {
 	passed int64
 }
 
-// A history is what a source remembers from one consumer to the next.
+// A history keeps a source's place in its stream across reconnects.
 type history struct {
 	mu   sync.Mutex
 	mark mark
@@ -64,8 +64,8 @@ func isBehind(s *goredis.XInfoStream, g goredis.XInfoGroup) bool {
 	return s.Length == 0 || isBefore(g.LastDeliveredID, s.FirstEntry.ID)
 }
 
-// countSkipped counts entries that have left the stream before the group has read them. For those of XDEL, Redis tells
-// only that there are some.
+// countSkipped counts entries that have left the stream before the group has read them. Redis does not tell how many
+// XDEL has removed, so they count as one.
 func (c *consumer) countSkipped(s *goredis.XInfoStream, g goredis.XInfoGroup) {
 	var n int64
 	if passed, isKnown := c.history.passed(s, g); isKnown && isBehind(s, g) {

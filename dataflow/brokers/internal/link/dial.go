@@ -26,7 +26,7 @@ type Server struct {
 	CA, Cert, Key string
 }
 
-// A Route is a [Server] whose secrets have been read.
+// A Route holds the addresses, the login and the TLS settings for one connection.
 type Route struct {
 	Addresses      []string
 	IsSentinel     bool // see [Scheme.SentinelPort]
