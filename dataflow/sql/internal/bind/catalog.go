@@ -197,7 +197,7 @@ func (c *Catalog) set(s *ast.VariableSetStmt) {
 	case "state":
 		c.IsBounded = oneOf("bounded", "unbounded") == "bounded"
 	case "planner":
-		c.Planner, _ = strconv.Atoi(oneOf("1", "2"))
+		c.Planner, _ = strconv.Atoi(oneOf("1", "2", "3"))
 	default:
 		fault.Throw(c.start, "there is no setting %q; use one of: datestyle, on_error, planner, state, timezone",
 			s.Name)
