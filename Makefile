@@ -356,6 +356,10 @@ measure/sql: ## Compare Nexmark in SQL with Go flows and Flink SQL, in out/sql.m
 	@mkdir -p out
 	$(call program,sql) $(FLAGS) | tee out/sql.md
 
+measure/joins: ## Compare the orders in which joins are written, and two planners of SQL, in out/joins.md (5 minutes)
+	@mkdir -p out
+	$(call program,joins) $(FLAGS) | tee out/joins.md
+
 measure/views: ## Compare the first load of flyball-sql keep with REFRESH MATERIALIZED VIEW, in out/views (2 minutes)
 	go build -C cluster/cmd/flyball-sql -o "$(CURDIR)/bin/" .
 	POSTGRES_PROGRAMS=$${POSTGRES_PROGRAMS:-$$(test/servers/postgres.sh programs "$(SERVERS)/postgres")}; \

@@ -12,15 +12,16 @@ import (
 	"strings"
 
 	"github.com/flyball-stream/flyball/test/measure/jvm"
+	"github.com/flyball-stream/flyball/test/measure/script"
 )
 
 // An engine runs trials. It returns their CPU time in seconds, and adds the rows that they do not discard to a bag.
 type engine struct {
 	name string
-	run  func(context.Context, trial, bag) (float64, error)
+	run  func(context.Context, trial, script.Bag) (float64, error)
 }
 
-func runFlow(ctx context.Context, t trial, rows bag) (float64, error) {
+func runFlow(ctx context.Context, t trial, rows script.Bag) (float64, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return 0, err
@@ -28,29 +29,21 @@ func runFlow(ctx context.Context, t trial, rows bag) (float64, error) {
 	return runProcess(ctx, t, rows, self, "run", "-query", t.name, "-in", t.in, "-extension", t.format, "-out", t.out)
 }
 
-func (s *survey) runSQL(ctx context.Context, t trial, rows bag) (float64, error) {
+func (s *survey) runSQL(ctx context.Context, t trial, rows script.Bag) (float64, error) {
 	path := filepath.Join(t.in, t.name+"-"+t.format+".sql")
 	if err := os.WriteFile(path, []byte(t.script()), 0o666); err != nil {
 		return 0, err
 	}
-	return runProcess(ctx, t, rows, s.program, "run", path)
+	return runProcess(ctx, t, rows, s.Program, "run", path)
 }
 
-func runProcess(ctx context.Context, t trial, rows bag, program string, args ...string) (float64, error) {
-	state, err := os.MkdirTemp(t.in, "state-")
-	if err != nil {
-		return 0, err
-	}
-	defer os.RemoveAll(state)
+func runProcess(ctx context.Context, t trial, rows script.Bag, program string, args ...string) (float64, error) {
 	defer os.RemoveAll(t.out)
-	cmd := exec.CommandContext(ctx, program, append(args, "-state", state, "-interval", "1s", "-quiet")...)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return 0, fmt.Errorf("%w\n%s", err, out)
+	cost, err := script.Run(ctx, t.in, program, args...)
+	if err == nil && t.out != "" {
+		err = rows.AddFiles(t.out)
 	}
-	if t.out != "" {
-		err = rows.addFiles(t.out)
-	}
-	return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), err
+	return cost.CPU, err
 }
 
 // A flink is the process of Main.java.
@@ -86,7 +79,7 @@ func (f *flink) stop() {
 	_ = f.cmd.Wait() // it has printed its error
 }
 
-func (f *flink) run(_ context.Context, t trial, rows bag) (float64, error) {
+func (f *flink) run(_ context.Context, t trial, rows script.Bag) (float64, error) {
 	sink := "blackhole"
 	if t.out != "" {
 		sink = "print"
@@ -100,7 +93,7 @@ func (f *flink) run(_ context.Context, t trial, rows bag) (float64, error) {
 		if !isRow {
 			return strconv.ParseFloat(f.out.Text(), 64)
 		}
-		rows.add(strings.Split(strings.TrimSuffix(values, "]"), ", "), weights[kind])
+		rows.Add(strings.Split(strings.TrimSuffix(values, "]"), ", "), weights[kind])
 	}
 	return 0, io.ErrUnexpectedEOF
 }

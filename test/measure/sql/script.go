@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+
+	"github.com/flyball-stream/flyball/test/measure/script"
 )
 
 // queries has a paragraph for each query. Its first line has the name, and "flink" if Flink runs it too.
@@ -63,11 +65,11 @@ func (t trial) script() (s string) {
 		timed = ", event_time = 'date_time', disorder = '4 s'"
 	}
 	if t.out != "" {
-		sink = "'file', changes = 'weights', path = " + quote(filepath.Join(t.out, "rows.jsonl"))
+		sink = "'file', changes = 'weights', path = " + script.Quote(filepath.Join(t.out, "rows.jsonl"))
 	}
 	for _, from := range t.tables() {
 		s += fmt.Sprintf("CREATE TABLE %s (%s)\n  WITH (connector = 'file', path = %s%s);\n",
-			from.name, from.columns, quote(t.path(from)), timed)
+			from.name, from.columns, script.Quote(t.path(from)), timed)
 	}
 	return s + fmt.Sprintf("CREATE TABLE %s WITH (connector = %s) AS\n%s;\n", t.name, sink, t.text)
 }
@@ -86,9 +88,7 @@ func (t trial) flinkScript() (all []string) {
 		}
 		all = append(all, fmt.Sprintf("CREATE TABLE %s (%s) WITH ('connector' = 'filesystem', 'path' = %s, "+
 			"'format' = 'json', 'json.timestamp-format.standard' = 'ISO-8601')",
-			from.name, columns, quote(t.path(from))))
+			from.name, columns, script.Quote(t.path(from))))
 	}
 	return append(all, toFlink.Replace(t.text))
 }
-
-func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }

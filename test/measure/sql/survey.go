@@ -10,14 +10,15 @@ import (
 
 	"github.com/flyball-stream/flyball/test/measure"
 	"github.com/flyball-stream/flyball/test/measure/jvm"
+	"github.com/flyball-stream/flyball/test/measure/script"
 )
 
 type survey struct {
+	script.Bench
 	queries         []statement
 	formats         []string
 	events, checked int64
 	rounds, warm    int
-	dir, program    string
 	withFlink       bool
 	java            jvm.Project
 	engines         []engine
@@ -38,8 +39,8 @@ type result struct {
 
 // run prints a table for each format. It leaves out the queries that fail, and returns their errors.
 func (s *survey) run(ctx context.Context) (failed error) {
-	short := filepath.Join(s.dir, "check")
-	if err := errors.Join(writeInput(s.dir, s.formats, s.events), writeInput(short, s.formats, s.checked)); err != nil {
+	short := filepath.Join(s.Dir, "check")
+	if err := errors.Join(writeInput(s.Dir, s.formats, s.events), writeInput(short, s.formats, s.checked)); err != nil {
 		return err
 	}
 	for _, format := range s.formats {
@@ -51,7 +52,7 @@ func (s *survey) run(ctx context.Context) (failed error) {
 			}
 			err := checkRows(ctx, engines, trial{q, short, format, filepath.Join(short, "rows")})
 			if err == nil {
-				err = s.takeTurns(ctx, engines, trial{q, s.dir, format, ""}, &r)
+				err = s.takeTurns(ctx, engines, trial{q, s.Dir, format, ""}, &r)
 			}
 			if ctx.Err() != nil {
 				return ctx.Err()
@@ -70,12 +71,12 @@ func (s *survey) run(ctx context.Context) (failed error) {
 
 // checkRows returns an error unless all engines have the same rows.
 func checkRows(ctx context.Context, engines []engine, t trial) error {
-	rows := make([]bag, len(engines))
+	rows := make([]script.Bag, len(engines))
 	for i, e := range engines {
-		rows[i] = bag{}
+		rows[i] = script.Bag{}
 		_, err := e.run(ctx, t, rows[i])
 		if err == nil {
-			err = rows[i].check(rows[inGo])
+			err = rows[i].Check(rows[inGo])
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", e.name, err)

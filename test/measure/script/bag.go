@@ -1,4 +1,4 @@
-package main
+package script
 
 import (
 	"errors"
@@ -12,10 +12,11 @@ import (
 	"github.com/valyala/fastjson"
 )
 
-// A bag counts rows. Their numbers and times have one notation.
-type bag map[string]int
+// A Bag counts rows. Their numbers and times have one notation.
+type Bag map[string]int
 
-func (b bag) add(values []string, weight int) {
+// Add adds a row. It may change values.
+func (b Bag) Add(values []string, weight int) {
 	for i, v := range values {
 		if f, err := strconv.ParseFloat(v, 64); err == nil {
 			values[i] = fmt.Sprint(f)
@@ -26,8 +27,8 @@ func (b bag) add(values []string, weight int) {
 	b[strings.Join(values, ", ")] += weight
 }
 
-// addFiles adds the lines of JSON in a directory. They may have a weight.
-func (b bag) addFiles(dir string) error {
+// AddFiles adds the lines of JSON in a directory. They may have a weight.
+func (b Bag) AddFiles(dir string) error {
 	paths, err := filepath.Glob(filepath.Join(dir, "*.jsonl"))
 	for _, path := range paths {
 		text, errOfFile := os.ReadFile(path)
@@ -43,22 +44,22 @@ func (b bag) addFiles(dir string) error {
 					values = append(values, v.String())
 				}
 			})
-			b.add(values, weight)
+			b.Add(values, weight)
 		}
 		err = errors.Join(err, errOfFile, lines.Error())
 	}
 	return err
 }
 
-// check returns an error unless b has the rows of want, and there are some.
-func (b bag) check(want bag) error {
+// Check returns an error unless b has the rows of want, and there are some.
+func (b Bag) Check(want Bag) error {
 	if len(want) == 0 {
-		return errors.New("the Go flow has no rows")
+		return errors.New("there are no rows to compare")
 	}
-	for _, rows := range []bag{b, want} {
+	for _, rows := range []Bag{b, want} {
 		for row := range rows {
 			if b[row] != want[row] {
-				return fmt.Errorf("%d rows (%s), but the Go flow has %d", b[row], row, want[row])
+				return fmt.Errorf("%d rows (%s), want %d", b[row], row, want[row])
 			}
 		}
 	}
