@@ -28,7 +28,7 @@ import (
 
 // A world has the tables of a script in memory. It records what each checkpoint has read and written.
 type world struct {
-	t    *testing.T
+	t    testing.TB
 	cfg  actors.Config
 	job  *actors.Job
 	done chan error
@@ -66,7 +66,7 @@ type transaction struct {
 	isCommitted bool
 }
 
-func newWorld(t *testing.T) *world {
+func newWorld(t testing.TB) *world {
 	w := &world{t: t, changed: make(chan struct{}), logs: map[string][]event{}, tables: map[string]*connector.Table{}}
 	w.cfg = actors.Config{Dir: t.TempDir(), Parallelism: 2, CheckpointInterval: 5 * time.Millisecond}
 	t.Cleanup(w.kill)

@@ -2,6 +2,7 @@ package analytic
 
 import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
@@ -57,7 +58,25 @@ func (p *Partition) bound(b rel.Bound, side int) func(i int) int {
 		return func(i int) int { return p.startOf(int64(p.groups[i]+side) + b.Offset) }
 	}
 
-	precedes, keys, next := b.Precedes.Compile(func(id expr.ID) int { return int(id) }), make([]row.Value, 2), 0
+	// In a calendar, a later row can have an earlier limit. As in PostgreSQL, the bound then stays where it is. So it
+	// must also pass the rows whose results are not asked for.
+	advance, passed := p.valueBound(b, side), 0
+	return func(i int) int {
+		for ; passed < i; passed++ {
+			_ = fault.Try(func() { advance(passed) }) // the error belongs to that row
+		}
+		passed++
+		return advance(i)
+	}
+}
+
+func compilePrecedes(b rel.Bound) expr.Eval {
+	return b.Precedes.Compile(func(id expr.ID) int { return int(id) })
+}
+
+// valueBound is bound for the unit [rel.Values].
+func (p *Partition) valueBound(b rel.Bound, side int) func(i int) int {
+	precedes, keys, next := compilePrecedes(b), make([]row.Value, 2), 0
 	return func(i int) int {
 		if keys[1] = p.rows[i].At(0); keys[1].IsNull() {
 			return p.startOf(int64(p.groups[i] + side))

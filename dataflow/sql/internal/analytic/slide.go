@@ -5,26 +5,35 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
-func (p *Partition) passes(c Call, i int) bool {
-	return c.FilterColumn < 0 || p.rows[i].At(c.FilterColumn).IsTrue()
+func (c *Call) passes(r row.Row) bool { return c.FilterColumn < 0 || r.At(c.FilterColumn).IsTrue() }
+
+// argument returns the first argument of an aggregate, or NULL if a row does not count.
+func (c *Call) argument(r row.Row) row.Value {
+	switch {
+	case !c.passes(r):
+		return row.Value{}
+	case len(c.Columns) == 0:
+		return row.BoolOf(true)
+	}
+	return r.At(c.Columns[0])
+}
+
+// beats reports whether min or max prefers a value to an earlier one, which may be NULL.
+func (c *Call) beats(v, earlier row.Value) bool {
+	return earlier.IsNull() || row.Compare(v, earlier)*c.Extreme >= 0
 }
 
 // values calls f for the first argument of an aggregate in each row of a span that counts.
 func (p *Partition) values(c Call, s span, f func(i int, v row.Value)) {
 	for i := s.from; i < s.to; i++ {
-		v := row.BoolOf(true)
-		if len(c.Columns) > 0 {
-			v = p.arg(c, i, 0)
-		}
-		if !v.IsNull() && p.passes(c, i) {
+		if v := c.argument(p.rows[i]); !v.IsNull() {
 			f(i, v)
 		}
 	}
 }
 
-// accumulate returns the function of an aggregate that can retract values.
-func (p *Partition) accumulate(c Call) func(frame) row.Value {
-	var acc aggregate.Acc
+// accumulate returns the function of an aggregate that can retract values. Acc is its part of the carry.
+func (p *Partition) accumulate(c Call, acc aggregate.Acc) func(frame) row.Value {
 	var old frame
 	return func(f frame) row.Value {
 		for k, s := range f {
@@ -37,23 +46,23 @@ func (p *Partition) accumulate(c Call) func(frame) row.Value {
 }
 
 // extreme returns the function of min or max. For each span, a queue has the rows that no later one beats.
-func (p *Partition) extreme(c Call) func(frame) row.Value {
+func (p *Partition) extreme(c Call, carried row.Value) func(frame) row.Value {
 	var queues [len(frame{})][]int
 	var old frame
-	beats := func(a, b row.Value) bool { return b.IsNull() || row.Compare(a, b)*c.Extreme >= 0 }
-	return func(f frame) (best row.Value) {
+	return func(f frame) row.Value {
+		best := carried
 		for k, s := range f {
 			q := queues[k]
 			for len(q) > 0 && q[0] < s.from {
 				q = q[1:]
 			}
 			p.values(c, span{max(old[k].to, s.from), s.to}, func(i int, v row.Value) {
-				for len(q) > 0 && beats(v, p.arg(c, q[len(q)-1], 0)) {
+				for len(q) > 0 && c.beats(v, p.arg(c, q[len(q)-1], 0)) {
 					q = q[:len(q)-1]
 				}
 				q = append(q, i)
 			})
-			if len(q) > 0 && beats(p.arg(c, q[0], 0), best) {
+			if len(q) > 0 && c.beats(p.arg(c, q[0], 0), best) {
 				best = p.arg(c, q[0], 0)
 			}
 			queues[k] = q
@@ -77,7 +86,7 @@ func (p *Partition) fold(c Call) func(frame) row.Value {
 					for n := range args {
 						args[n] = p.arg(c, i, n)
 					}
-					if p.passes(c, i) && !yield(args) {
+					if c.passes(p.rows[i]) && !yield(args) {
 						return
 					}
 				}

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"math"
 	"strings"
 	"time"
 
@@ -91,8 +92,24 @@ func (b *block) valueBound(key rel.Sort, offset *ast.Node, isPreceding, isEnd bo
 	if isEnd {
 		compare += "="
 	}
-	limit := b.x.Call(shift, at, expr.Column(1, key.Type, at), b.frameOffset(offset, t))
-	return rel.Bound{Unit: rel.Values, Precedes: b.x.Call(compare, at, expr.Column(0, key.Type, at), limit)}
+	by := b.frameOffset(offset, t)
+	limit := b.x.Call(shift, at, expr.Column(1, key.Type, at), by)
+	bound := rel.Bound{Unit: rel.Values, Precedes: b.x.Call(compare, at, expr.Column(0, key.Type, at), limit)}
+	if k := key.Type.Kind; k == row.Timestamp || k == row.Timestamptz {
+		bound.Span = calendarSpan(by.Value, isPreceding)
+	}
+	return bound
+}
+
+// calendarSpan returns the [rel.Bound.Span] for an interval. If all its parts lead backward, the rows that decide the
+// bound lie between it and the key.
+func calendarSpan(offset row.Value, isPreceding bool) float64 {
+	m, d, us := offset.Interval()
+	months, days, micros := float64(m), float64(d), float64(us)
+	if months == 0 && days == 0 || isPreceding && min(months, days, micros) >= 0 {
+		return 0
+	}
+	return (31*math.Abs(months)+math.Abs(days)+1)*windows.Day + math.Abs(micros)
 }
 
 func (b *block) frameOffset(n *ast.Node, t row.Type) *expr.Expr {

@@ -3,6 +3,7 @@ package lower
 import (
 	"slices"
 
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/analytic"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
 )
@@ -34,7 +35,7 @@ func (s *step) warnOfSharedValue(n *rel.Node, on joinCondition, i int, columns [
 	}
 }
 
-// warnOfWindow warns of the cost of a step that computes window functions for whole partitions.
+// warnOfWindow warns of the cost of a step that computes window functions for rows in any order.
 func (s *step) warnOfWindow(n *rel.Node) {
 	rows := "its partition"
 	if len(n.Exprs) == 0 {
@@ -50,13 +51,21 @@ func (s *step) warnOfWindow(n *rel.Node) {
 		} else if slices.Contains(distributions, c.Name) {
 			remedy = "apply it when you read"
 		}
+		when := "; if they are many, "
+		if analytic.IsLocal(c) {
+			when = "; if they are many, and changes are not near the end of the window's order, "
+		}
 		s.g.Warn("", s.name+" computes "+c.Name+" over a window, so one changed row may rewrite all rows of "+rows+
-			"; if they are many, "+remedy)
+			when+remedy)
 		return
 	}
-	if len(n.Exprs) == 0 {
-		s.g.Warn("", s.name+" computes its window over all rows whenever one changes; if they are many, add "+
-			"PARTITION BY, or limit the rank with a condition such as WHERE rank <= 10")
+	i := slices.IndexFunc(n.Calls, func(c *rel.Call) bool { return !analytic.IsLocal(c) })
+	if i >= 0 && len(n.Exprs) == 0 {
+		s.g.Warn("", s.name+" computes "+n.Calls[i].Name+" over all rows whenever one changes; if they are many, add "+
+			"PARTITION BY")
+	} else if i = slices.IndexFunc(n.Calls, dependsOnFarRows); i >= 0 && len(n.Exprs) == 0 {
+		s.g.Warn("", s.name+" computes "+n.Calls[i].Name+" again for all rows after a changed one; if they are many, "+
+			"add PARTITION BY, or limit the rank with a condition such as WHERE rank <= 10")
 	}
 }
 

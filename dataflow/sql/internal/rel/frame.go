@@ -21,6 +21,9 @@ type Bound struct {
 	// Precedes is for the unit Values. It says whether the sort key in column 0 comes before the bound of the key in
 	// column 1, or for an end, before or at it. Neither key is NULL.
 	Precedes *expr.Expr
+	// Span, if not 0, says that a calendar may move the bound back from one row to the next, in a way that rows outside
+	// the frame decide. These rows, and the bound, are at most Span microseconds from the key.
+	Span float64
 }
 
 // A FrameUnit is the unit of a [Bound].

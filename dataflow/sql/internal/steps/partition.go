@@ -8,9 +8,8 @@ import (
 )
 
 // A Partition describes the step of window functions on any rows. Its input and output are as for an [Over]. At a
-// barrier it computes each changed partition in memory, and emits the rows whose results differ.
-//
-// TODO: a frame of a few rows needs only the neighbors of a change. That matters for large partitions.
+// barrier it computes the stretches of each partition that its changes concern, and emits the rows whose results
+// differ. That needs an [outline]; without one, the stretch is the whole partition.
 type Partition struct {
 	Query string
 	// Order begins with the window's own, which has Peers elements. The others only break ties.
@@ -28,6 +27,7 @@ func (d *Partition) Add(in Keyed, name string, opts ...dataflow.Option) Stream {
 			isChanged: dataflow.NewValue[bool]("partitions", query(d.Query)),
 			members:   dataflow.NewSortedMap[string, windowRow]("rows"),
 		}
+		var calls []analytic.Call
 		for _, c := range d.Aggregates.calls {
 			call := analytic.Call{Call: c.Call, FilterColumn: -1}
 			for _, i := range c.args {
@@ -36,8 +36,9 @@ func (d *Partition) Add(in Keyed, name string, opts ...dataflow.Option) Stream {
 			if c.filter >= 0 {
 				call.FilterColumn = len(d.Order) + c.filter
 			}
-			p.calls = append(p.calls, call)
+			calls = append(calls, call)
 		}
+		p.window = analytic.NewWindow(calls)
 		return p
 	}, visited(opts)...)
 }
@@ -47,17 +48,25 @@ type partition struct {
 	visitor
 	isChanged dataflow.Value[bool]                  // for each partition with rows
 	members   dataflow.SortedMap[string, windowRow] // by the sort key, followed by the row
-	calls     []analytic.Call
+	window    *analytic.Window
+	outlines
 
 	values, results []row.Value
 	buf             []byte
 	rows            row.Builder
 }
 
+// rowsScanned names the counter of the rows that the step has read from large partitions.
+const rowsScanned = "scanned"
+
 type windowRow struct {
 	Weight       int64
 	PeerCut, Cut int     // the lengths of the sort key without and with the ties
 	Shown        row.Row // the results of each copy at the last barrier
+}
+
+func (r windowRow) entry(key string) analytic.Entry {
+	return analytic.Entry{Row: row.Row(key[r.Cut:]), Peers: key[:r.PeerCut], Copies: r.Weight}
 }
 
 // Process implements [dataflow.Processor].
@@ -80,55 +89,74 @@ func (p *partition) Process(c *context, in Change) error {
 	peers := appendOrder(p.buf[:0], p.Order[:p.Peers], p.values)
 	all := appendOrder(peers, p.Order[p.Peers:], p.values[p.Peers:])
 	p.buf = append(all, in.Row...)
+	if p.noteFlaws(nil, in.Row) != nil {
+		p.outlines.take(c.Key())
+	}
+	p.outlines.note(c.Key(), text(p.buf))
 	r, _, err := p.members.Get(c, text(p.buf))
 	check(err)
 	return p.members.Put(c, text(p.buf), windowRow{r.Weight + in.Weight, len(peers), len(all), r.Shown})
 }
 
 func (p *partition) settle(c *context) error {
-	var sorted analytic.Partition
-	previous, failed := "", make([]row.Value, len(p.calls))
-	for key, r := range p.members.All(c) {
-		if r.Weight < 0 {
-			return errNegative
-		}
-		if in := row.Row(key[r.Cut:]); r.Weight > 0 && in.MayHaveFailed() {
-			p.noteFlaws(failed, in)
-		}
-		for range r.Weight {
-			sorted.Add(row.Row(key[r.Cut:]), key[:r.PeerCut] == previous)
-			previous = key[:r.PeerCut]
-		}
+	if o := p.outlines.take(c.Key()); o != nil {
+		return p.settleChanges(c, o)
 	}
-	results := make([]func(int) row.Value, len(p.calls))
-	for i, call := range p.calls {
-		if isFailed(failed[i]) {
+	s, o, err := p.readAll(c)
+	if err != nil {
+		return err
+	}
+	p.compute(c, &s)
+	switch n := s.rows.Len(); {
+	case n == 0:
+		return p.isChanged.Clear(c)
+	case n >= minOutlined:
+		c.Count(rowsScanned, n)
+	}
+	if o != nil {
+		p.outlines.put(c.Key(), o, must(p.members.Len(c)))
+	}
+	return p.isChanged.Set(c, false)
+}
+
+// settleChanges is settle for a partition with an outline. At least half of its entries have not changed.
+func (p *partition) settleChanges(c *context, o *outline) error {
+	n := 0
+	for changed := o.takeChanges(); len(changed) > 0; {
+		s, rest, err := p.readAround(c, o, changed)
+		if err != nil {
+			return err
+		}
+		p.compute(c, &s)
+		changed, n = rest, n+s.rows.Len()
+	}
+	c.Count(rowsScanned, n)
+	p.outlines.put(c.Key(), o, must(p.members.Len(c)))
+	return p.isChanged.Set(c, false)
+}
+
+// compute gives the entries of a stretch their results.
+func (p *partition) compute(c *context, s *stretch) {
+	results := make([]func(int) row.Value, len(p.Aggregates.calls))
+	for i := range results {
+		if failed := s.failed; failed != nil && isFailed(failed[i]) {
 			results[i] = func(int) row.Value { return failed[i] }
 		} else {
-			results[i] = sorted.Results(call)
+			results[i] = s.rows.Results(i)
 		}
 	}
 
-	n := 0
-	for key, r := range p.members.All(c) {
+	n := s.before
+	for key, r := range p.members.From(c, s.first) {
 		p.buf = p.buf[:0]
 		for range r.Weight {
 			p.buf = p.Aggregates.appendResults(p.buf, func(i int) row.Value { return results[i](n) })
 			n++
 		}
 		p.update(c, key, r, row.Row(text(p.buf)))
-	}
-	if n == 0 {
-		return p.isChanged.Clear(c)
-	}
-	return p.isChanged.Set(c, false)
-}
-
-// noteFlaws sets the failed value of each call that has none, and cannot take a row.
-func (p *partition) noteFlaws(failed []row.Value, in row.Row) {
-	doubt := doubtOf(own(in).Decode(p.values))
-	for i, call := range p.Aggregates.calls {
-		failed[i] = firstFailed(failed[i], doubt, call.failedInput(p.values[len(p.Order):]))
+		if key == s.last {
+			break
+		}
 	}
 }
 

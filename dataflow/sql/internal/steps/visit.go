@@ -133,6 +133,9 @@ func (o *visiting) Open(rt *operator.Runtime) error {
 		Add: regroup, Remove: func(groups []int, _ func(uint64) bool) { regroup(groups) },
 		Memory: func() int64 { return o.v.bytes },
 	})
+	if d, ok := o.User.(interface{ derive(*state.Backend) }); ok {
+		d.derive(rt.State)
+	}
 	return o.openErrors(rt.State)
 }
 
