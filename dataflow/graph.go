@@ -248,6 +248,10 @@ func (b builder) Groups() int { return b.g.plan.Groups }
 
 func (b builder) At(p plan.Position) { b.g.at = p }
 
+func (b builder) Advise(text string) {
+	b.g.plan.Advice = append(b.g.plan.Advice, plan.Warning{At: b.g.position(), Text: text})
+}
+
 func (b builder) Steps() []*plan.Step { return b.g.plan.Steps }
 
 func (builder) Parallelism(stream any) int {

@@ -258,6 +258,8 @@ type Graph struct {
 	Removed []string
 	// Warnings are shown before the flow runs, together with those of the plan.
 	Warnings []Warning
+	// Advice says how the flow could be cheaper. Unlike warnings, it is shown only with the plan.
+	Advice []Warning
 }
 
 // Step returns the step with a name, or nil.

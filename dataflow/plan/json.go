@@ -12,6 +12,7 @@ type (
 		Vertices    []vertexJSON `json:"vertices"`
 		Edges       []edgeJSON   `json:"edges"`
 		Warnings    []warnJSON   `json:"warnings"`
+		Advice      []warnJSON   `json:"advice,omitempty"`
 		Outside     []Outside    `json:"outside,omitempty"`
 	}
 	vertexJSON struct {
@@ -43,8 +44,8 @@ type (
 	}
 )
 
-// MarshalJSON returns the vertices with their steps, the edges between them, the warnings, and what steps keep outside
-// checkpoints.
+// MarshalJSON returns the vertices with their steps, the edges between them, the warnings, the advice, and what steps
+// keep outside checkpoints.
 func (p *Plan) MarshalJSON() ([]byte, error) {
 	doc := planJSON{
 		Flow: p.Graph.Flow, Guarantee: p.Graph.Guarantee, ExactlyOnce: p.Graph.ExactlyOnce, Groups: p.Graph.Groups,
@@ -67,6 +68,9 @@ func (p *Plan) MarshalJSON() ([]byte, error) {
 	}
 	for _, w := range p.Warnings {
 		doc.Warnings = append(doc.Warnings, warnJSON{w.Step, w.At.File, w.At.Line, w.Text})
+	}
+	for _, a := range p.Graph.Advice {
+		doc.Advice = append(doc.Advice, warnJSON{a.Step, a.At.File, a.At.Line, a.Text})
 	}
 	return json.Marshal(doc)
 }

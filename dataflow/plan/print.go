@@ -47,12 +47,16 @@ func (p *Plan) Text(w io.Writer) error {
 		fmt.Fprintf(b, "  step %q: %s\n    if lost: %s\n", o.Step, o.What, o.IfLost)
 	}
 
-	if len(p.Warnings) > 0 {
+	if len(p.Warnings)+len(p.Graph.Advice) > 0 {
 		fmt.Fprintln(b)
 	}
 	for _, w := range p.Warnings {
 		w.At = w.At.short()
 		fmt.Fprintf(b, "warning: %v\n", w)
+	}
+	for _, a := range p.Graph.Advice {
+		a.At = a.At.short()
+		fmt.Fprintf(b, "advice: %v\n", a)
 	}
 	return b.Flush()
 }

@@ -14,6 +14,8 @@ type Builder interface {
 	Groups() int
 	// At sets the position of the next steps, mistakes and warnings. The zero value stands for the caller's line in Go.
 	At(p plan.Position)
+	// Advise adds to [plan.Graph.Advice].
+	Advise(text string)
 	// Steps returns the steps that have been added.
 	Steps() []*plan.Step
 	// AllowDuplicates makes an exactly-once flow at least once. A script chooses its guarantee by its sinks.

@@ -72,6 +72,7 @@ func (f *Flow) Write(sinks ...*rel.Sink) {
 	for _, s := range sinks {
 		f.reaches.Add(s.Query)
 	}
+	f.adviseSharing(sinks)
 	for _, s := range sinks {
 		f.owner, s.Query = s.Step, f.hoistQuery(s.Query)
 		f.sink(s, f.lower(s.Query.Node))

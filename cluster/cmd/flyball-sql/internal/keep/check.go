@@ -59,6 +59,7 @@ func (k *keeper) check(ctx context.Context, names []string) error {
 		}
 	}
 
+	k.printAdvice(ctx, jobs, j, fit)
 	if setup == nil {
 		fmt.Fprintf(out, "%d of %d views can be kept\n", len(fit), len(views))
 	}
@@ -84,6 +85,22 @@ func (k *keeper) check(ctx context.Context, names []string) error {
 		return &command.ExitError{Code: exitNo, Err: fmt.Errorf("%d of %d views cannot be kept", refused, len(views))}
 	}
 	return nil
+}
+
+// printAdvice prints how a job could keep some views more cheaply. A failure does not change the verdicts on them.
+func (k *keeper) printAdvice(ctx context.Context, jobs []*job, j *job, fit []*view) {
+	var advice []string
+	err := k.db.patiently(ctx, func() (err error) {
+		advice, err = k.db.advise(ctx, jobs, j, fit)
+		return err
+	})
+	if err != nil {
+		const text = "to learn of joins that these views could share, name fewer; together they fail: "
+		advice = []string{text + indent(err.Error())}
+	}
+	for _, text := range advice {
+		fmt.Fprintln(k.host.Stdout(), "advice:", text)
+	}
 }
 
 // candidates returns the views with some names, or without a name all.
