@@ -55,14 +55,18 @@ func TestLagSpacesCommits(t *testing.T) {
 		"keeps up":             {ReadBatch{}, 199, 200},
 		"old timestamps":       {ReadBatch{Age: time.Hour}, 199, 200},
 		"waits for full reads": {ReadBatch{IsFull: true, Took: time.Second}, 199, 200},
+		"bursts":               {ReadBatch{IsFull: true, HasWaited: true}, 199, 200},
+		"waits for a network":  {ReadBatch{IsFull: true, HasWaited: true, Age: time.Hour}, 0, 0},
 		"a second behind":      {ReadBatch{IsFull: true, Age: time.Second}, 40, 52},
 		"backfill":             {ReadBatch{IsFull: true, Age: time.Hour}, 0, 0},
 		"files":                {ReadBatch{IsFull: true}, 0, 0},
 	} {
 		var m LagMeter
+		var g SplitGauge
 		p, started := CommitPacer{Least: DefaultCommitGap}, 0
 		c.batch.Records = 100
 		for now := time.Duration(0); now < 10*time.Second; now += time.Millisecond {
+			c.batch.IsBurst = g.IsBurst(now, c.batch)
 			m.Add(now, c.batch)
 			p.Lag = m.Update(now)
 			if p.Decide(now, true, 0).Wait == 0 {

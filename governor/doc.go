@@ -95,8 +95,8 @@
 //   - Now and Period, from the monotonic clock.
 //   - Records, Batches and Bytes, of the task and of each channel, counted when a batch
 //     has been processed.
-//   - FullBatches and Lag, of a source: the batches that had no room left, and the longest
-//     time since the arrival of a record that it emitted.
+//   - FullBatches and Lag, of a source: the batches that had no room left and were no
+//     burst, and the longest time since the arrival of a record that it emitted.
 //   - Busy: the time in which there were records to process, including waits for a
 //     CPU. Capture, Encode and Blocked are not part of it. Each nanosecond is
 //     counted once: encoding while the task waits for credit is Encode, not Blocked.

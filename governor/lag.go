@@ -13,10 +13,10 @@ const slowRead = 10 * time.Millisecond
 
 // A LagMeter estimates how far a source is behind its input, for a [CommitPacer].
 //
-// A source is behind while most of its records come in full batches for which it has not waited. Its lag is then the
-// age of these records, up to a bound that follows from the time for which it has been behind. The bound stands in for an
-// unknown or wrong age. The lag of live input cannot exceed that time. For other input the bound grows so fast that a
-// backfill gets no commits between its checkpoints.
+// A source is behind while most of its records come in full batches for which it has not waited, and which are no part
+// of a burst; see [SplitGauge.IsBurst]. Its lag is then the age of these records, up to a bound that follows from the
+// time for which it has been behind. The bound stands in for an unknown or wrong age. The lag of live input cannot
+// exceed that time. For other input the bound grows so fast that a backfill gets no commits between its checkpoints.
 //
 // Times are monotonic. The zero value is ready to use.
 type LagMeter struct {
@@ -31,10 +31,12 @@ type LagMeter struct {
 
 // A ReadBatch describes a batch of a source.
 type ReadBatch struct {
-	Records int
-	IsFull  bool          // or ends its split
-	Took    time.Duration // to read
-	Age     time.Duration // since its arrival; 0 if it is unknown
+	Records   int
+	IsFull    bool          // or ends its split
+	IsBurst   bool          // see [SplitGauge.IsBurst]
+	HasWaited bool          // the reader has run out of input before it
+	Took      time.Duration // to read
+	Age       time.Duration // since its arrival; 0 if it is unknown
 }
 
 // Add counts a batch.
@@ -43,7 +45,7 @@ func (m *LagMeter) Add(now time.Duration, b ReadBatch) {
 		m.began = now
 	}
 	m.records += b.Records
-	if b.IsFull && b.Took < slowRead {
+	if b.IsFull && !b.IsBurst && b.Took < slowRead {
 		m.ready, m.age = m.ready+b.Records, b.Age
 	}
 }

@@ -15,9 +15,10 @@ const (
 
 // A SplitGauge tells whether a split of a source has live records or a backlog.
 //
-// The records are live if their reader spends some of its time at the end of the input, which is in the reads after one
-// that has returned less than was asked for. The end of a small file is no such time. The records must also be recent, or
-// have a steady age, as with a clock that is wrong. Otherwise the split is behind.
+// The records are live if their reader spends some of its time at the end of the input. That is in the reads in which
+// it says that it has waited, and in those after one that has returned less than was asked for. The end of a small file
+// is no such time. The records must also be recent, or have a steady age, as with a clock that is wrong. Otherwise the
+// split is behind.
 //
 // With a latency goal, a split that has been live stays so through a burst. It earns patience as a source does for
 // [Decision.KeepsUp].
@@ -25,6 +26,7 @@ const (
 // Times are monotonic. The zero value is a split that is not live.
 type SplitGauge struct {
 	batchAt, recordAt time.Duration // of the latest ones
+	burstUntil        time.Duration // a LagPeriod after the latest wait
 	atEnd, elapsed    float64       // sums in which older batches count for less
 	patience          time.Duration
 	age               ageTrend
@@ -42,7 +44,10 @@ func (g *SplitGauge) Add(now time.Duration, b ReadBatch, hasGoal bool) {
 	keep := float64(gaugeTime) / float64(gaugeTime+passed)
 	g.atEnd, g.elapsed = keep*g.atEnd, keep*g.elapsed+float64(min(passed, gaugeTime))
 	atEnd := time.Duration(0)
-	if g.wasShort {
+	if b.HasWaited {
+		g.burstUntil = now + LagPeriod
+	}
+	if g.wasShort || b.HasWaited && g.hasBatch {
 		atEnd = max(1, min(b.Took, gaugeTime))
 		g.atEnd += float64(atEnd)
 	}
@@ -58,6 +63,13 @@ func (g *SplitGauge) Add(now time.Duration, b ReadBatch, hasGoal bool) {
 		g.patience = min(maxPatience, g.patience+patienceGain*min(passed, atEnd))
 	}
 	g.recordAt, g.isLive = now, !isBehind || g.patience > 0
+}
+
+// IsBurst reports whether the next batch has only just arrived, because its reader ran out of input less than a
+// [LagPeriod] ago. Such batches may all be full, so nothing else tells them from a backlog. If the batch has an age,
+// that decides instead: a reader with a backlog may wait for its network.
+func (g *SplitGauge) IsBurst(now time.Duration, b ReadBatch) bool {
+	return b.Age == 0 && (b.HasWaited || now < g.burstUntil)
 }
 
 // IsLive reports whether the split has lately had live records, and no backlog since.

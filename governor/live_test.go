@@ -16,6 +16,7 @@ func TestSplitGauge(t *testing.T) {
 	full, short := ReadBatch{Records: 512, IsFull: true, Took: ms / 2}, ReadBatch{Records: 10, Took: ms}
 	old, older, quick := short, short, short
 	old.Age, older.Age, quick.Took = 5*time.Second, 6*time.Second, 10*time.Microsecond
+	awaited := ReadBatch{Records: 512, IsFull: true, HasWaited: true, Took: ms}
 	steady := readPhase{time.Second, ms, []ReadBatch{short}}
 	backlog := func(d time.Duration) readPhase { return readPhase{d, ms, []ReadBatch{full}} }
 	for name, c := range map[string]struct {
@@ -28,6 +29,7 @@ func TestSplitGauge(t *testing.T) {
 		"the end of a file": {[]readPhase{{4 * ms, ms, []ReadBatch{full, full, full, short}}}, false, false},
 		"two records":       {[]readPhase{{2 * time.Second, time.Second, []ReadBatch{{Records: 1, Took: time.Second}}}}, true, true},
 		"a high rate":       {[]readPhase{{time.Second, ms, []ReadBatch{full, full, full, short}}}, true, true},
+		"full bursts":       {[]readPhase{{time.Second, ms, []ReadBatch{awaited, full, full}}}, true, true},
 		"backfill":          {[]readPhase{backlog(time.Second)}, false, false},
 		"slow to read":      {[]readPhase{{time.Second, 50 * ms, []ReadBatch{{Records: 512, IsFull: true, Took: 50 * ms}}}}, false, false},
 		"slow to take":      {[]readPhase{{time.Second, 50 * ms, []ReadBatch{quick}}}, false, false},

@@ -13,7 +13,7 @@ type Observation struct {
 	Period time.Duration // since the last observation
 	// Records, Batches and Bytes of memory were processed or, by a source, read.
 	Records, Batches, Bytes int64
-	// FullBatches is the number of a source's Batches that had no room for more records.
+	// FullBatches is the number of a source's Batches that had no room for more records, and were no burst.
 	FullBatches int64
 	// Lag is the longest time from the arrival of a record until a source emitted it; 0 if
 	// the source does not know when its records arrived.

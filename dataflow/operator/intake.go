@@ -65,6 +65,8 @@ type Fetch struct {
 	AtEnd   time.Time
 	// Arrival is when a random one of the records arrived, or 0; see [Intake.Arrived].
 	Arrival Timestamp
+	// HasWaited says that the reader has run out of input; see [Intake.Wait].
+	HasWaited bool
 }
 
 // Release returns the batches to their pools. It is for a Fetch that will not be
@@ -138,10 +140,12 @@ func (in *intake) Begin(f *Fetch) {
 	}
 }
 
-// Wait calls wait, which blocks until there is input. If the batch is empty, its
-// memory returns to the pool meanwhile, because thousands of readers may be
-// waiting.
+// Wait calls wait, which blocks until there is input. The flow then knows that the
+// next records are no backlog, however many they are, and commits them at its usual
+// pace. If the batch is empty, its memory returns to the pool meanwhile, because
+// thousands of readers may be waiting.
 func (in *intake) Wait(wait func() error) error {
+	in.fetch.HasWaited = true
 	r := in.records
 	if r.Len() > 0 || r.pool == nil {
 		return wait()

@@ -43,6 +43,7 @@ type intake interface {
 	Arrived(time.Time)
 	Polling() bool
 	ReachEnd(time.Time)
+	Wait(func() error) error
 }
 
 // A decoder adds a delivery to the intake. It returns false without an error if the intake has refused the record.
@@ -80,7 +81,7 @@ func (r *reader) read(ctx context.Context, in intake, decode decoder) error {
 		if news.taken > 0 || r.hasFailed || isAtEnd || hasChanged || r.isUrgent {
 			return nil
 		}
-		if err := r.await(ctx, news.due); err != nil {
+		if err := in.Wait(func() error { return r.await(ctx, news.due) }); err != nil {
 			return err
 		}
 	}

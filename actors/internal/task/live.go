@@ -17,6 +17,7 @@ type liveness struct {
 	reported     message.Lagging
 	hasLive      bool          // at the end of the latest control period
 	backlog      int           // records that were not live in the current one
+	isBurst      bool          // of the latest batch; see [governor.SplitGauge.IsBurst]
 	reads        estimate.Cut  // for the batches of readers
 	owed         time.Duration // work of the chain on a backlog, for which the next reader steps aside
 }
@@ -27,10 +28,14 @@ func (l *liveness) now() time.Duration { return time.Duration(l.source.env.Condi
 func (l *liveness) measure(split *openSplit, f *fetched) {
 	s, now := l.source, l.now()
 	t := s.chain.task
-	b := governor.ReadBatch{Records: f.Batch.Len(), IsFull: !t.isDrained || f.err != nil, Took: f.took}
+	b := governor.ReadBatch{
+		Records: f.Batch.Len(), IsFull: !t.isDrained || f.err != nil, HasWaited: f.HasWaited && !f.Loading, Took: f.took,
+	}
 	if t.arrival != 0 {
 		b.Age = max(1, time.Duration(s.env.Clock.Now()-t.arrival))
 	}
+	b.IsBurst = split.gauge.IsBurst(now, b)
+	l.isBurst = b.IsBurst
 	l.lag.Add(now, b)
 
 	// A source begins with requests for one record. Such a batch is full if the reader has not waited for it.
