@@ -15,8 +15,9 @@ import (
 )
 
 var (
-	seeds = flag.Int("seeds", 2, "the `number` of runs of TestDrawnQueries, of 20 queries each")
-	from  = flag.Uint64("from", 1, "their first `seed`")
+	seeds   = flag.Int("seeds", 3, "the `number` of runs of TestDrawnQueries, of 20 queries each")
+	from    = flag.Uint64("from", 1, "their first `seed`")
+	planner = flag.Uint64("planner", 0, "their `version` of the planner; 0 for each in turn")
 )
 
 // All relations of drawn queries have the columns a, b, n and s, so any query can read any other.
@@ -134,6 +135,8 @@ func (d *drawer) expand(name, inner, outer string) string {
 	switch {
 	case name == "table", name == "from" && (d.queries <= 0 || d.IntN(2) == 0):
 		return d.pick(d.tables...)
+	case name == "joins":
+		return d.joins()
 	case name == "from":
 		return "(" + d.expand("query", "", "") + ")"
 	case name == "query":
@@ -178,7 +181,7 @@ func TestDrawnQueries(t *testing.T) {
 			j.commitIf(seed%4 < 2) // with each number of hosts
 			d := &drawer{Rand: rand.New(rand.NewPCG(seed, 0)), tables: []string{"s1", "s2", "t1", "t2"}}
 			script, queries, since := drawnSchema+sinkOf("used", "SELECT id FROM t1 JOIN t2 USING (id)"), map[string]string{}, map[string]uint64{}
-			script = fmt.Sprintf("SET planner = %d;", 1+(seed+seed/4)%2) + script // with each of the settings above
+			script = fmt.Sprintf("SET planner = %d;", cmp.Or(*planner, 3-seed%3)) + script
 			script += j.clockScript()
 			draw := func(symbol string, n int, first uint64) (names []string) {
 				for range n {
@@ -191,7 +194,8 @@ func TestDrawnQueries(t *testing.T) {
 				return names
 			}
 			stored := draw("updating", 5, 0)
-			draw("query", 10, 0)
+			draw("query", 7, 0)
+			draw("joins", 3, 0)
 			j.start(script)
 			for round := range 9 {
 				if round == 5 {

@@ -37,7 +37,7 @@ func loadQuery(planner int, text string, add addRow) loads.Query {
 
 // TestLoads has queries that fail for the poison: before a group, behind a join, in a union, and by a duplicate key.
 func TestLoads(t *testing.T) {
-	loads.Search(t, long.Cases(2, 10, 300), slices.Concat(loadQueries(2), loadQueries(1)))
+	loads.Search(t, long.Cases(2, 10, 300), slices.Concat(loadQueries(3), loadQueries(2), loadQueries(1)))
 }
 
 func loadQueries(planner int) []loads.Query {

@@ -41,7 +41,7 @@ func TestErrorsCountOnlyIfNeeded(t *testing.T) {
 	inTemp := strings.NewReplacer("worth(", "pg_temp.worth(")
 	cause := regexp.MustCompile("division by zero|more than one row")
 	named := regexp.MustCompile(`job.sql:\d+:\d+: (division by zero|the subquery has 2 rows).*the row has \w`)
-	for planner := 1; planner <= 2; planner++ {
+	for planner := 1; planner <= 3; planner++ {
 		t.Run(fmt.Sprint(planner), func(t *testing.T) {
 			if planner == 1 {
 				long.Only(t)
@@ -155,7 +155,7 @@ func TestDrawnErrors(t *testing.T) {
 			d := &drawer{Rand: rand.New(rand.NewPCG(seed, 2)), tables: []string{"f1", "f2"}}
 			const views = `CREATE VIEW f1 AS SELECT id, a + 0 / (id - 99) a, b, n, s FROM t1;
 				CREATE VIEW f2 AS SELECT id, a, b + 0 / (id - 98) b, n, s FROM t2 WHERE 0 / (id - 99) = 0;`
-			script := fmt.Sprintf("SET planner = %d;", 1+seed%2) + drawnSchema + views + j.clockScript()
+			script := fmt.Sprintf("SET planner = %d;", 3-seed%3) + drawnSchema + views + j.clockScript()
 			j.exec(regexp.MustCompile(`0 / \(id - (\d+)\)`).ReplaceAllString(views,
 				"CASE id WHEN $1 THEN current_setting('judge.guess')::int ELSE 0 END"))
 			queries := map[string]string{}

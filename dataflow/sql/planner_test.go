@@ -35,24 +35,7 @@ func TestPlans(t *testing.T) {
 		{"SELECT id FROM t1 WHERE a > (SELECT avg(a) FROM t1)", "threshold(t1 group(t1))"},
 		{"SELECT id FROM t1 x WHERE n <= 2 * (SELECT avg(n) FROM t2 WHERE s = x.s)", "threshold(t1 group(t2))"},
 	} {
-		g, err := newWorld(t).build(secondPlanner + drawnSchema + views + sinkOf("q", c.query))
-		if err != nil {
-			t.Fatal(err)
-		}
-		shapes := make([]string, len(g.Steps))
-		for i, s := range g.Steps {
-			var inputs []string
-			for _, in := range s.Inputs {
-				inputs = append(inputs, shapes[in.From])
-			}
-			shapes[i] = strings.Join(inputs, " ")
-			if inputs == nil {
-				shapes[i], _, _ = strings.Cut(s.Name, "/")
-			} else if s.VersionOf == "query" && s.Kind != "net" {
-				shapes[i] = s.Kind + "(" + shapes[i] + ")"
-			}
-		}
-		if got := shapes[len(shapes)-1]; got != c.want {
+		if got := shapeOfScript(t, secondPlanner+drawnSchema+views+sinkOf("q", c.query)); got != c.want {
 			t.Errorf("%s\nhas the plan %s, want %s", c.query, got, c.want)
 		}
 	}

@@ -49,7 +49,7 @@ func judgeFile(t *testing.T, file string, planner int) {
 func TestSubqueries(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"correlated", "subqueries", "functions"} {
-		for planner := 1; planner <= 2; planner++ {
+		for planner := 1; planner <= 3; planner++ {
 			t.Run(fmt.Sprint(name, planner), func(t *testing.T) { judgeFile(t, "testdata/"+name+".sql", planner) })
 		}
 	}
@@ -62,13 +62,13 @@ func TestManySubqueries(t *testing.T) {
 	for i := range 12 {
 		nested = fmt.Sprintf("SELECT count(*) FROM t t%d WHERE id < u.v AND v < (%s AND id > t%[1]d.id)", i, nested)
 	}
-	sum := "SELECT 0" + strings.Repeat(" + (SELECT count(*) FROM t WHERE v < u.v)", long.Cases(14, 14, 40))
+	sum := "SELECT 0" + strings.Repeat(" + (SELECT count(*) FROM t WHERE v < u.v)", long.Cases(20, 20, 40))
 	for _, query := range []string{
 		"SELECT (" + nested + ") FROM u",
 		sum + " FROM u",
 		sum + " FROM (SELECT rank() OVER (ORDER BY at) v FROM s) u",
 	} {
-		for _, setting := range []string{"", "SET planner = 2;"} {
+		for _, setting := range []string{"", secondPlanner, thirdPlanner} {
 			if _, err := newWorld(t).build(setting + schema + query); err != nil {
 				t.Errorf("%s%.100s: %v", setting, query, err)
 			}

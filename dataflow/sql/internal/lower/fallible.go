@@ -1,8 +1,6 @@
 package lower
 
 import (
-	"slices"
-
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
@@ -25,7 +23,7 @@ func (f *Flow) withoutFallibleKeys(n *rel.Node, on joinCondition, left, right st
 	own := rel.ColumnsOf(left.columns...)
 	fallible, others := rel.Split(n.Cond, func(c *expr.Expr) bool {
 		_, inner := rel.Equality(c, own)
-		return inner != nil && oftenFails(inner)
+		return inner != nil && rel.OftenFails(inner)
 	})
 	safe := conditionOf(&rel.Node{Cond: others}, left)
 	if fallible == nil || safe.keys[0] == nil || !rel.IsUnique(n.In[0], safe.keys[0]) || f.isFormer() {
@@ -33,19 +31,4 @@ func (f *Flow) withoutFallibleKeys(n *rel.Node, on joinCondition, left, right st
 	}
 	safe.rest = append(safe.rest, fallible...)
 	return safe, true
-}
-
-// oftenFails reports whether an expression divides by a variable or parses a text.
-func oftenFails(e *expr.Expr) bool {
-	switch e.Op {
-	case "/", "%", "mod":
-		if e.Args[1].Op != expr.OpConst {
-			return true
-		}
-	case expr.OpCast:
-		if from := e.Args[0].Type.Kind; (from.IsString() || from.IsJSON()) && !e.Type.Kind.IsString() {
-			return true
-		}
-	}
-	return slices.ContainsFunc(e.Args, oftenFails)
 }

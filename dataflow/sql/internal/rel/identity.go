@@ -110,6 +110,8 @@ func (r *roles) forget() {
 type tracer struct {
 	last  part
 	nodes int
+	// provesNothing saves the time of proving keys, if only measures are wanted.
+	provesNothing bool
 }
 
 // addPart adds a part to an identity. Those of its values that are columns show it.
@@ -189,15 +191,20 @@ func (t *tracer) union(r *roles, n *Node) {
 
 // group makes a part of each key that the others do not determine. In GROUP BY id, name, the name may change.
 func (t *tracer) group(r *roles, n *Node) {
-	in, f := t.trace(n.In[0]), new(prover).factsOf(n.In[0])
+	in := t.trace(n.In[0])
+	isLookup := slices.ContainsFunc(n.Calls, func(c *Call) bool { return c.IsOnly })
+	for i, c := range n.Calls {
+		r.columns[n.New[len(n.Exprs)+i].Column] = role{isMeasure: !isLookup || in.roleOfAll(c.Args).isMeasure}
+	}
+	if t.provesNothing {
+		return
+	}
+
+	f := new(prover).factsOf(n.In[0])
 	keys := f.attributesOf(n.Exprs)
 	implies := func(to attribute, from ...attribute) bool {
 		f.identity = to
 		return f.isKey(from)
-	}
-	isLookup := slices.ContainsFunc(n.Calls, func(c *Call) bool { return c.IsOnly })
-	for i, c := range n.Calls {
-		r.columns[n.New[len(keys)+i].Column] = role{isMeasure: !isLookup || in.roleOfAll(c.Args).isMeasure}
 	}
 	var kept []int
 	for i := len(keys) - 1; i >= 0; i-- {
@@ -230,6 +237,7 @@ func (t *tracer) join(n *Node) roles {
 	}
 	right, keys := t.trace(n.In[1]), n.Equalities()
 	switch {
+	case t.provesNothing:
 	case n.Join != Full && IsUnique(n.In[1], keys[1]):
 		right.forget()
 		right.equate(keys[1], keys[0], left)

@@ -9,12 +9,15 @@ import (
 
 // This file has the rules of planner 2 for joins.
 
-// rewriteJoin is push for a join.
+// rewriteJoin is push for a join or a product.
 func (o *optimizer) rewriteJoin(n *Node, cond []*expr.Expr) *Node {
+	if ordered := o.orderJoins(n, cond); ordered != nil {
+		return ordered
+	}
 	switch {
-	case n.Join == Inner && !slices.Contains(o.ordered, n):
+	case n.Kind == Cross, n.Join == Inner && !o.ordered[n]:
 		return o.orderByKeys(n, cond)
-	case n.Join == Left && rejectsPadding(n, cond):
+	case isInner(n, cond):
 		n = n.On(n.In...)
 		n.Join = Inner
 	}
@@ -99,7 +102,7 @@ func (o *optimizer) orderByKeys(n *Node, outer []*expr.Expr) *Node {
 		}
 		in := rest[best]
 		joined = &Node{Kind: Join, Join: Inner, At: in.At, In: []*Node{joined, in}}
-		o.ordered, parts, rest = append(o.ordered, joined), append(parts, in), slices.Delete(rest, best, best+1)
+		o.ordered[joined], parts, rest = true, append(parts, in), slices.Delete(rest, best, best+1)
 	}
 	return o.pushJoin(joined, cond)
 }

@@ -24,9 +24,21 @@ func IsUnique(n *Node, all []*expr.Expr) bool {
 
 // KeyOf returns the indexes of a minimal key of a query's output, and whether it has found one. It prefers early
 // columns. The key is empty if there is at most one row.
+//
+// Another order of joins allows other proofs. A sink needs a column as its key, so the written order has a say if the
+// optimized one yields none.
 func KeyOf(q Query) (key []int, ok bool) {
-	f := new(prover).factsOf(q.Node)
-	kept := f.attributesOf(q.Exprs)
+	if key, ok = keyOf(q.Node, q.Exprs); key == nil && q.written != nil {
+		if key, _ := keyOf(q.written, q.Exprs); key != nil {
+			return key, true
+		}
+	}
+	return key, ok
+}
+
+func keyOf(n *Node, output []*expr.Expr) (key []int, ok bool) {
+	f := new(prover).factsOf(n)
+	kept := f.attributesOf(output)
 	if !f.isKey(kept) {
 		return nil, false
 	}

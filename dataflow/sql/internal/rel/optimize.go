@@ -14,7 +14,10 @@ const MaxNodes = 5000
 // Optimize returns a copy of a query with conditions as early as possible (predicate pushdown), with joins in place of
 // products, and without the columns that nothing reads.
 func (p *Planner) Optimize(q Query) Query {
-	q.Node = (&optimizer{Planner: p}).push(q.Node, nil)
+	if p.Version >= 3 {
+		q.written = q.Node
+	}
+	q.Node = p.newOptimizer().push(q.Node, nil)
 	p.prune(q.Node, ColumnsOf(q.Exprs...))
 	return q
 }
@@ -27,8 +30,11 @@ func (v *View) Optimized() Query { return *v.optimized }
 type optimizer struct {
 	*Planner
 	nodes   int
-	ordered []*Node // the joins that orderByKeys has made
+	ordered map[*Node]bool // the joins that have their places
+	keys    keyChecker
 }
+
+func (p *Planner) newOptimizer() *optimizer { return &optimizer{Planner: p, ordered: map[*Node]bool{}} }
 
 // push returns a new tree for the rows of n for which some conditions are true.
 func (o *optimizer) push(n *Node, cond []*expr.Expr) *Node {
@@ -48,7 +54,7 @@ func (o *optimizer) push(n *Node, cond []*expr.Expr) *Node {
 		return o.push(n.In[0], slices.Concat(n.Cond, cond))
 	case Cross:
 		if o.rewrites(n) {
-			return o.orderByKeys(n, cond)
+			return o.rewriteJoin(n, cond)
 		}
 		return o.push(order(n, cond), cond)
 	case Join:
@@ -86,12 +92,12 @@ func (o *optimizer) push(n *Node, cond []*expr.Expr) *Node {
 // isCopied reports whether each reader of a view gets separate steps: if it has one reader or no state, or a ranking
 // to which the readers give the limit.
 func (o *optimizer) isCopied(v *View) bool {
-	if v.Name == "" && v.Refs == 1 || o.inlines(v) {
+	if o.hasOneReader(v) {
 		return true
 	}
 	if v.optimized == nil {
 		q := v.Query
-		q.Node = (&optimizer{Planner: o.Planner}).push(q.Node, nil)
+		q.Node = o.newOptimizer().push(q.Node, nil)
 		v.optimized = &q
 		v.IsSettled = v.IsSettled || o.isWritten(v) && o.ranksAllRows(v)
 	}
@@ -101,6 +107,9 @@ func (o *optimizer) isCopied(v *View) bool {
 	})
 	return !hasState || !v.IsSettled && v.optimized.Node.Has(isUnlimited)
 }
+
+// hasOneReader reports whether a view is planned as a part of its only reader.
+func (o *optimizer) hasOneReader(v *View) bool { return v.Name == "" && v.Refs == 1 || o.inlines(v) }
 
 // throughMap divides conditions into those that can precede a Map, and the others. Only columns are substituted, so
 // conditions do not grow; and expressions of the clock, because a comparison changes far less often than they do.

@@ -84,6 +84,6 @@ func (r Reaches) visit(n *Node, wanted Reaches, views map[*View]Reaches) {
 
 // HasMeasure reports whether one of some columns of a tree comes from an aggregate or a window function.
 func HasMeasure(n *Node, columns []*expr.Expr) bool {
-	r := new(tracer).trace(n)
+	r := (&tracer{provesNothing: true}).trace(n)
 	return slices.ContainsFunc(columns, func(c *expr.Expr) bool { return r.roleOf(c).isMeasure })
 }

@@ -139,6 +139,8 @@ type Query struct {
 	Key   []int // the keys of GROUP BY, if the output has them all
 
 	Ordering Ordering
+
+	written *Node // the tree before its joins were ordered, or nil; see KeyOf
 }
 
 // A View is a query whose steps others share.
