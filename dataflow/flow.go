@@ -54,6 +54,7 @@ type Flow struct {
 	goals     goals
 	groups    keyGroups
 	dir       string        // base of relative paths; empty: the working directory
+	planner   *int          // see WithPlanner
 	at        plan.Position // line of its definition
 }
 
@@ -101,7 +102,7 @@ func (f *Flow) buildEdition(params any, e *edition) (g *plan.Graph, err error) {
 	}
 
 	b := newGraph(f.name, f.guarantee)
-	b.dir, b.edition = f.dir, e
+	b.dir, b.edition, b.planner = f.dir, e, f.planner
 	f.groups.apply(b)
 	defer func() {
 		if v := recover(); v != nil {
@@ -229,6 +230,15 @@ func (k keyGroups) apply(g *Graph) {
 		g.errs = append(g.errs, &BuildError{At: k.at, Err: err})
 	}
 	g.plan.Groups = k.n
+}
+
+// WithPlanner returns a copy of the flow whose SQL script has a version of the planner, unless it sets one. The version
+// may be [plan.NewestPlanner], or 0 for that of state which names none. The flow then resumes only from state of that
+// version; actors.StoredPlanner finds it. Programs that run scripts, such as flyball-sql, do both by themselves.
+func (f *Flow) WithPlanner(version int) *Flow {
+	with := *f
+	with.planner = &version
+	return &with
 }
 
 // In returns a copy of the flow that resolves relative paths in its parameters from a

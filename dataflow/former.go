@@ -13,6 +13,19 @@ func (b builder) IsFormer(match func(corrected, former *plan.Graph)) bool {
 	return b.g.edition.isFormer
 }
 
+func (b builder) WantedPlanner() int {
+	if b.g.planner == nil {
+		return 0
+	}
+	return *b.g.planner
+}
+
+func (b builder) SetPlanner(p plan.Planner) {
+	if b.g.planner != nil {
+		b.g.plan.Planner = &p
+	}
+}
+
 // buildWithFormer returns the graph of a flow with the former definitions of its corrected steps. That graph is built
 // last, because the build function may keep what it has made.
 func (f *Flow) buildWithFormer(params any, match func(corrected, former *plan.Graph)) (*plan.Graph, error) {

@@ -27,6 +27,7 @@ type Graph struct {
 	built  bool                     // no more steps can be added
 
 	edition *edition // see process.Builder.IsFormer
+	planner *int     // see Flow.WithPlanner
 
 	processors map[int]*process.Config // the steps of Process and Connect, by index
 	inner      map[int]bool            // the steps that a verb adds before its own; see passOptions

@@ -38,6 +38,9 @@ func New(m *snapshot.Manifest, store *snapshot.Store, g *plan.Graph, dropState b
 			"the number is fixed for the life of the state, so define the flow with WithKeyGroups(%[2]d)",
 			m.ID, m.KeyGroups, g.Groups)
 	}
+	if err := checkPlanner(g, m); err != nil {
+		return nil, err
+	}
 	r := &Restored{Store: store, corrector: corrector{graph: g, manifest: m}, dropState: dropState}
 	var err error
 	if r.Postponed, err = r.corrector.decide(); err != nil {

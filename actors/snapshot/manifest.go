@@ -204,6 +204,8 @@ type Manifest struct {
 	FromLabel string
 	// Past has the earlier checkpoints and commits that stay for a return; see past.go.
 	Past Past
+	// Planner is the version of SQL's planner that has made the steps of a script, or 0; see plan.Planner.
+	Planner int `json:",omitempty"`
 }
 
 // Progress says how far a sink has come in the commit of its tokens.

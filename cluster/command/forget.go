@@ -24,7 +24,7 @@ func (a *app) forgetCommand() *cli.Command {
 }
 
 func (a *app) forget(ctx context.Context, cmd *cli.Command) error {
-	p, err := a.compile(cmd)
+	p, err := a.compile(ctx, cmd)
 	if err != nil {
 		return err
 	}

@@ -74,11 +74,12 @@ func (i *invocation) build(dir string) (*plan.Graph, error) {
 	if err := i.settings.check(); err != nil {
 		return nil, &usageError{err}
 	}
-	g, err := i.flow.In(dir).Build(i.params)
-	if isScript(i.params) { // the mistakes name their file, and need no heading
-		err = cmp.Or(errors.Unwrap(err), err)
+	p, ok := i.params.(*scriptParams)
+	if !ok {
+		return i.flow.In(dir).Build(i.params)
 	}
-	return g, err
+	g, err := i.flow.In(dir).WithPlanner(p.Planner).Build(p)
+	return g, cmp.Or(errors.Unwrap(err), err) // the mistakes name their file, and need no heading
 }
 
 // arguments returns the flags that were set, as "name=value". Another process applies them with

@@ -40,8 +40,8 @@ func (a *app) planCommand() *cli.Command {
 
 // plan prints the plan of the flow, its bound with a memory goal, and what a start would do with its state. It returns
 // an error if the flow could not meet the goal or start.
-func (a *app) plan(_ context.Context, cmd *cli.Command) error {
-	p, err := a.compile(cmd)
+func (a *app) plan(ctx context.Context, cmd *cli.Command) error {
+	p, err := a.compile(ctx, cmd)
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ import (
 type job = runner.Job
 
 // compile checks the flags of the commands run and plan, and compiles the flow.
-func (a *app) compile(cmd *cli.Command) (*plan.Plan, error) {
+func (a *app) compile(ctx context.Context, cmd *cli.Command) (*plan.Plan, error) {
 	for _, p := range a.clusterFlags {
 		switch {
 		case !p.set, p.name == "o" && cmd.Name == "plan", p.name == "token" && a.settings.HTTP != "":
@@ -40,6 +40,7 @@ func (a *app) compile(cmd *cli.Command) (*plan.Plan, error) {
 		return nil, err
 	}
 	a.warn(a.ignoredVariables(a.Env, false)...)
+	a.choosePlanner(ctx)
 	return a.compileFlow()
 }
 
@@ -61,7 +62,7 @@ func (a *app) runConfig(p *plan.Plan) (c runner.Config, err error) {
 	m := a.machine()
 	c = runner.Config{
 		Plan: p, Engine: a.config(), NewJob: a.engine.(newJob), Arguments: a.arguments(),
-		Available: m.Available(), Now: a.now, IsFinal: a.mends,
+		Available: m.Available(), Now: a.now, IsFinal: a.isFinal,
 	}
 	if err := m.CheckGoal(c.Engine.Goals.Memory); err != nil {
 		return c, &usageError{err}
@@ -75,10 +76,18 @@ func (a *app) runConfig(p *plan.Plan) (c runner.Config, err error) {
 
 // run executes the command run: it runs the flow in this process.
 func (a *app) run(ctx context.Context, cmd *cli.Command) error {
-	p, err := a.compile(cmd)
-	if err != nil {
-		return err
+	p, err := a.compile(ctx, cmd)
+	for err == nil {
+		if err = a.runPlan(ctx, p); !a.correctPlanner(err) {
+			break
+		}
+		p, err = a.compileFlow()
 	}
+	return err
+}
+
+// runPlan runs the flow once.
+func (a *app) runPlan(ctx context.Context, p *plan.Plan) error {
 	c, err := a.runConfig(p)
 	if err != nil {
 		return err

@@ -51,6 +51,7 @@ type scriptParams struct {
 	File      string `flag:"flyball.script-file" help:"-"`
 	Text      string `flag:"flyball.script" help:"-"`
 	Expansion string `flag:"flyball.script-expansion" help:"-"` // a record; see expansion.go
+	Planner   int    `flag:"flyball.script-planner" help:"-"`   // see planner.go
 }
 
 // expanded returns the text that the flow is built from.

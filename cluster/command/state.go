@@ -83,6 +83,7 @@ func (a *app) showStoredState(ctx context.Context, s subject, f *stateFlags) err
 	if err := a.needFlow(); err != nil {
 		return err
 	}
+	a.choosePlanner(ctx)
 	g, err := a.build("")
 	if err != nil {
 		return fmt.Errorf("build the flow, which needs the flags that the run had: %w", err)

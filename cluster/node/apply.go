@@ -15,6 +15,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/api"
 	"github.com/flyball-stream/flyball/cluster/internal/control"
 	"github.com/flyball-stream/flyball/cluster/internal/place"
+	"github.com/flyball-stream/flyball/cluster/internal/script"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
@@ -95,7 +96,7 @@ func (a application) current(ctx context.Context) (*nodev1.Job, error) {
 func (a application) apply(ctx context.Context, before *nodev1.Job) (*nodev1.ApplyJobResponse, error) {
 	want := a.request.Job
 	same := before.GetFlow() == want.Flow && before.GetDirectory() == want.Directory &&
-		slices.Equal(before.GetArguments(), want.Arguments)
+		slices.Equal(script.WithPlanner(before.GetArguments(), 0), script.WithPlanner(want.Arguments, 0))
 	switch {
 	case before != nil && before.Flow != want.Flow:
 		return nil, connect.NewError(connect.CodeAlreadyExists, errOtherFlow(before))
@@ -130,19 +131,19 @@ func (a application) apply(ctx context.Context, before *nodev1.Job) (*nodev1.App
 // submission would be refused, as far as this node can tell while the job runs.
 func (a application) prepare(ctx context.Context, before *nodev1.Job) (*nodev1.SubmitJobRequest, error) {
 	q, n := proto.CloneOf(a.request), a.job.node
-	q.Job.Name, q.Parallelism, q.Since = a.name, 0, nil
+	q.Job.Name, q.Job.Arguments, q.Parallelism, q.Since = a.name, script.WithPlanner(q.Job.Arguments, 0), 0, nil
 	if before == nil {
 		return q, nil
 	}
 	q.FromState = ""
-	build := func(r *nodev1.Job) (builtFlow, error) {
-		return a.job.build(&nodev1.Job{Name: a.name, Flow: r.Flow, Arguments: r.Arguments, Directory: r.Directory})
+	bare := func(r *nodev1.Job) *nodev1.Job {
+		return &nodev1.Job{Name: a.name, Flow: r.Flow, Arguments: r.Arguments, Directory: r.Directory}
 	}
-	f, err := build(q.Job)
+	f, err := a.job.build(bare(q.Job))
 	if _, err := n.compareProgram(q, f, err); err != nil {
 		return nil, err
 	}
-	if old, err := build(before); err == nil { // otherwise the program has changed, and with it the arguments
+	if old, err := a.job.build(bare(before)); err == nil { // otherwise the program has changed, and with it the arguments
 		if old.config.Parallelism == f.config.Parallelism && old.config.Tune.Mode == f.config.Tune.Mode {
 			q.Parallelism = before.Parallelism
 		}
@@ -158,7 +159,8 @@ func (a application) prepare(ctx context.Context, before *nodev1.Job) (*nodev1.S
 	if q.Since != nil && control.LatestCheckpoint(n.control.State().GetJobs()[a.name]).GetId() > *q.Since {
 		f.config.From = 0
 	}
-	if slices.Contains(before.Nodes, n.Link.Name) { // with too few nodes, the old arguments would be refused, too
+	f, err = withPlanner(ctx, a.job, bare(q.Job), f, "")
+	if err == nil && slices.Contains(before.Nodes, n.Link.Name) { // with too few nodes, the old arguments would be refused, too
 		err = d.check(a.job, f.graph, cfg)
 	}
 	if err == nil {

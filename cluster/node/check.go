@@ -52,14 +52,11 @@ func (n *Node) checkSubmission(ctx context.Context, name string, f builtFlow) er
 	if latest == 0 {
 		return nil
 	}
-	dirs, _ := n.stores.StateDirs(ctx, name)
-	listing := place.NewestStateDir(latest, dirs)
-	if listing == nil {
-		return nil
-	}
-	m, err := n.stores.Manifest(ctx, listing.Node, name, cmp.Or(f.config.From, latest))
+	m, err := findManifest(ctx, n, name, latest, cmp.Or(f.config.From, latest))
 	if err != nil {
 		n.job(name).log().Info("the flow is checked when it starts", "err", err)
+	}
+	if m == nil {
 		return nil
 	}
 
@@ -90,6 +87,16 @@ func (n *Node) checkSubmission(ctx context.Context, name string, f builtFlow) er
 		return fmt.Errorf("%w; %s", err, remedy.Say("undo the change, or discard that with -drop-state"))
 	}
 	return err
+}
+
+// findManifest returns a checkpoint of a job from a node that has its latest one. It returns nil if no node has that.
+func findManifest(ctx context.Context, n *Node, name string, latest, wanted uint64) (*snapshot.Manifest, error) {
+	dirs, _ := n.stores.StateDirs(ctx, name)
+	listing := place.NewestStateDir(latest, dirs)
+	if listing == nil {
+		return nil, nil
+	}
+	return n.stores.Manifest(ctx, listing.Node, name, wanted)
 }
 
 // check compares the flow with a checkpoint, and asks its sources and sinks whether they can go on from there. The

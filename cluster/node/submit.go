@@ -22,6 +22,7 @@ import (
 	"github.com/flyball-stream/flyball/cluster/internal/place"
 	"github.com/flyball-stream/flyball/cluster/internal/redact"
 	"github.com/flyball-stream/flyball/cluster/internal/report"
+	"github.com/flyball-stream/flyball/cluster/internal/script"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	controlv1 "github.com/flyball-stream/flyball/proto/control/v1"
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
@@ -37,7 +38,7 @@ import (
 //     compares it with the leader's, and opens its own part. If a node refuses, the epoch is revoked.
 //  4. The leader runs the flow.
 //
-// Each node builds the flow once.
+// Each node builds the flow once, except for a script whose planner is chosen in step 1 (planner.go).
 
 // SubmitJob starts a job, or resumes it from its state.
 func (n *Node) SubmitJob(ctx context.Context, q *nodev1.SubmitJobRequest) (*nodev1.SubmitJobResponse, error) {
@@ -76,8 +77,8 @@ func (n *Node) SubmitJob(ctx context.Context, q *nodev1.SubmitJobRequest) (*node
 
 	// Step 1: build the flow and choose the nodes.
 	record := &nodev1.Job{
-		Name: name, Flow: q.Job.Flow, Arguments: q.Job.Arguments, Directory: q.Job.Directory, Lead: self,
-		State: nodev1.Job_STATE_RUNNING, Submitted: timestamppb.New(n.clock.Wall()), Build: n.build,
+		Name: name, Flow: q.Job.Flow, Arguments: script.WithPlanner(q.Job.Arguments, 0), Directory: q.Job.Directory,
+		Lead: self, State: nodev1.Job_STATE_RUNNING, Submitted: timestamppb.New(n.clock.Wall()), Build: n.build,
 		Figures: before.Figures, Parallelism: q.Parallelism,
 	}
 	f, err := j.build(record)
@@ -85,6 +86,9 @@ func (n *Node) SubmitJob(ctx context.Context, q *nodev1.SubmitJobRequest) (*node
 		f.config.From = 0
 	}
 	warnings, err := n.compareProgram(q, f, err) // different programs may be why the build failed
+	if err == nil {
+		f, err = withPlanner(ctx, j, record, f, q.FromState)
+	}
 	if err != nil {
 		return nil, connect.NewError(connect.CodeFailedPrecondition, err)
 	}

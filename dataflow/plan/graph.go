@@ -256,6 +256,8 @@ type Graph struct {
 	Groups int
 	// Removed has the names of former steps whose state may be discarded; see dataflow.Removed.
 	Removed []string
+	// Planner is nil unless the flow has a script, and was built with dataflow.Flow.WithPlanner.
+	Planner *Planner
 	// Warnings are shown before the flow runs, together with those of the plan.
 	Warnings []Warning
 	// Advice says how the flow could be cheaper. Unlike warnings, it is shown only with the plan.

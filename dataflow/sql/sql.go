@@ -58,13 +58,20 @@ func (s *Stage) Exec(file, text string) {
 }
 
 // Run adds a whole script to g. The option connector of its tables names one of the connectors. Materialized views use
-// "serve", and bare queries "print".
+// "serve", and bare queries "print". A script that sets no planner has version 1, or that of [dataflow.Flow.WithPlanner].
 func Run(g *dataflow.Graph, file, text string, connectors map[string]connector.Connector) {
 	s, script := New(g), &fault.Script{File: file, Text: text}
 	s.catalog.Connectors, s.catalog.IsWhole = connectors, true
-	s.catalog.Uses = usesIn(script, connectors)
+	b := process.BuilderOf(g)
+	s.catalog.Uses = usesIn(script, connectors, b.WantedPlanner())
+	s.catalog.UsePlanner(b.WantedPlanner())
 	s.try(func() {
 		sinks := s.catalog.Script(script)
+		if p := s.catalog.Planner; p.Version > p.Newest {
+			fault.Throw(script.At(0), "the state is that of planner %d, which this release does not have; run a newer "+
+				"release, or begin the script with SET planner = %d", p.Version, p.Newest)
+		}
+		b.SetPlanner(s.catalog.Planner)
 		if sinks == nil {
 			fault.Throw(script.At(0),
 				"the script has no output; add INSERT, CREATE TABLE AS, CREATE MATERIALIZED VIEW or SELECT")

@@ -15,10 +15,13 @@ import (
 //
 // Its first call binds the script again. A cast from text to text matters here, because the source may have another
 // type, but the queries that run must not have it: their stored state depends on their form.
-func usesIn(script *fault.Script, connectors map[string]connector.Connector) func(table, column string) []dynamic.Use {
+func usesIn(
+	script *fault.Script, connectors map[string]connector.Connector, planner int,
+) func(table, column string) []dynamic.Use {
 	sinksOf := func(keepsCasts bool) []*rel.Sink {
 		c := bind.NewCatalog()
 		c.Connectors, c.IsWhole, c.KeepsCasts = connectors, true, keepsCasts
+		c.UsePlanner(planner)
 		c.Warn = func(fault.Pos, string) {}
 		c.IsFormer = func() bool { return false }
 		return c.Script(script)

@@ -89,7 +89,7 @@ func isAsFar(a, b *snapshot.Manifest) bool {
 	}
 	sameRef := func(p, q *snapshot.Ref) bool { return *p == *q }
 	return a.Final == b.Final && a.Fingerprint == b.Fingerprint && a.LoweredTo == b.LoweredTo &&
-		a.FromLabel == b.FromLabel &&
+		a.FromLabel == b.FromLabel && a.Planner == b.Planner &&
 		slices.EqualFunc(a.Steps, b.Steps, snapshot.StepRecord.Equal) &&
 		slices.EqualFunc(a.OpenTokens(), b.OpenTokens(), bytes.Equal) &&
 		slices.EqualFunc(a.Splits(), b.Splits(), sameSplit) && slices.EqualFunc(refsOf(a), refsOf(b), sameRef)

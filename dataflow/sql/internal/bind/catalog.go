@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/dynamic"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/sql/connector"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
@@ -40,17 +41,18 @@ type Catalog struct {
 	Zone             *time.Location
 	DateOrder        row.DateOrder
 	Drops, IsBounded bool
-	Planner          int
+	Planner          plan.Planner // see UsePlanner
 
-	tables     map[string]*table
-	views      map[string]*rel.View
-	functions  map[string][]*function
-	types      expr.Types
-	inlined    int  // parts of their bodies, in all calls
-	isCatching bool // errors of the function that is being bound may be caught
-	lastID     expr.ID
-	selects    int
-	hasBegun   bool // there has been a statement other than SET
+	tables        map[string]*table
+	views         map[string]*rel.View
+	functions     map[string][]*function
+	types         expr.Types
+	inlined       int  // parts of their bodies, in all calls
+	isCatching    bool // errors of the function that is being bound may be caught
+	lastID        expr.ID
+	selects       int
+	hasBegun      bool // there has been a statement other than SET
+	wantedPlanner int
 
 	schemas      map[string]string // of the tables and views whose names were written with one
 	unusedOrders []fault.Pos       // each ORDER BY that nothing has depended on so far
@@ -64,10 +66,12 @@ type Catalog struct {
 
 // NewCatalog returns an empty catalog.
 func NewCatalog() *Catalog {
-	return &Catalog{
+	c := &Catalog{
 		Funcs: map[string]expr.Func{}, Zone: time.UTC, tables: map[string]*table{}, views: map[string]*rel.View{},
-		functions: map[string][]*function{}, Planner: 1, schemas: map[string]string{}, inferences: inferences{},
+		functions: map[string][]*function{}, schemas: map[string]string{}, inferences: inferences{},
 	}
+	c.UsePlanner(0)
+	return c
 }
 
 // binder returns a binder for the expressions of a script.
@@ -197,7 +201,8 @@ func (c *Catalog) set(s *ast.VariableSetStmt) {
 	case "state":
 		c.IsBounded = oneOf("bounded", "unbounded") == "bounded"
 	case "planner":
-		c.Planner, _ = strconv.Atoi(oneOf("1", "2", "3"))
+		version, _ := strconv.Atoi(oneOf("1", "2", "3"))
+		c.setPlanner(version, at)
 	default:
 		fault.Throw(c.start, "there is no setting %q; use one of: datestyle, on_error, planner, state, timezone",
 			s.Name)

@@ -111,7 +111,7 @@ func (c *Catalog) withOrdinals(g *rel.Node) *rel.Node {
 // knowsAllOrders reports whether the block's rows can be sorted by ordinals and by outer columns. Planner 1 does that
 // only in functions and dependent joins.
 func (b *block) knowsAllOrders() bool {
-	if b.Planner > 1 || b.outermost().variables != nil {
+	if b.Planner.Version > 1 || b.outermost().variables != nil {
 		return true
 	}
 	_, _, ok := b.decorrelate(b.node)

@@ -17,7 +17,7 @@ import (
 // isDefined reports whether a call may mean a function of the script.
 func (c *Catalog) isDefined(call *ast.FuncCall) bool {
 	name := funcName(call)
-	if c.Planner > 1 && (isAggregate(name) || expr.IsSet(name)) && len(call.Funcname) == 1 {
+	if c.prefersBuiltins() && (isAggregate(name) || expr.IsSet(name)) && len(call.Funcname) == 1 {
 		return false
 	}
 	return c.functions[declaredName(call.Funcname)] != nil
@@ -62,10 +62,10 @@ func (b *block) overload(call *ast.FuncCall) (*function, []*expr.Expr) {
 }
 
 // withBuiltins adds the built-in signatures of a name to the script's overloads. Of two equal ones PostgreSQL takes the
-// built-in. Planner 1 takes the other, which may be older.
+// built-in.
 func (c *Catalog) withBuiltins(own []*builtin.Signature, name string) []*builtin.Signature {
 	first, second := own, builtin.All()[name]
-	if c.Planner > 1 {
+	if c.prefersBuiltins() {
 		first, second = second, first
 	}
 	return slices.Concat(first, slices.DeleteFunc(slices.Clone(second), func(s *builtin.Signature) bool {

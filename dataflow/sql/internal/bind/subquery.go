@@ -97,7 +97,7 @@ func isFirstRow(n *rel.Node) bool {
 // scalar returns the value of a subquery that must have at most one row.
 func (b *block) scalar(q rel.Query, column *expr.Expr, free []*expr.Expr) *expr.Expr {
 	at, value := column.At, q.Exprs[0]
-	mayShorten := b.Planner > 1 || b.outermost().variables != nil
+	mayShorten := b.Planner.Version > 1 || b.outermost().variables != nil
 	switch {
 	case mayShorten && q.Node.Kind == rel.Unit: // as a plain expression, it can be in the key of a join
 		return value

@@ -17,7 +17,7 @@ var ofFallibleKeys = plan.Correction{
 //
 // The other keys must identify the outer row, or the join would compare many pairs.
 func (f *Flow) withoutFallibleKeys(n *rel.Node, on joinCondition, left, right stream) (_ joinCondition, ok bool) {
-	if n.Join != rel.Mark || f.catalog.Planner < 2 || !left.isStored || !right.isStored {
+	if n.Join != rel.Mark || f.catalog.Planner.Version < 2 || !left.isStored || !right.isStored {
 		return on, false
 	}
 	own := rel.ColumnsOf(left.columns...)

@@ -62,7 +62,7 @@ func (f *Flow) Write(sinks ...*rel.Sink) {
 	if f.catalog.HasCollateC() {
 		usage.CheckCollations(sinks)
 	}
-	planner := rel.Planner{Version: f.catalog.Planner, NewColumn: f.column}
+	planner := rel.Planner{Version: f.catalog.Planner.Version, NewColumn: f.column}
 	if f.catalog.IsWhole {
 		planner.Sinks = sinks
 	}

@@ -8,6 +8,9 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
+// NewestPlanner is the highest version of the planner.
+const NewestPlanner = 3
+
 // A Planner optimizes the queries of a flow.
 //
 // The rules of planner 2 rewrite only trees that read nothing but stored tables. Their steps can be filled again when a

@@ -49,6 +49,9 @@ func (d *declarations) text() string {
 	return b.String() + strings.Join(d.views, "")
 }
 
+// defaultPlanner sets the planner that release 0.6.0 has for imports. Later ones read the comment.
+const defaultPlanner = "SET planner = 2; -- flyball:default (a new job gets the newest planner, and a job keeps its own)"
+
 // settings returns the settings of a script with imports, unless the script sets them. The order of dates may be empty.
 func settings(zone, dateOrder string, own []string) string {
 	var all []string
@@ -59,7 +62,7 @@ func settings(zone, dateOrder string, own []string) string {
 		all = append(all, "SET timezone = "+outline.Literal(zone)+";")
 	}
 	if !slices.Contains(own, "planner") {
-		all = append(all, "SET planner = 2;")
+		all = append(all, defaultPlanner)
 	}
 	return outline.Begin("imported settings") + strings.Join(all, "\n")
 }

@@ -155,7 +155,7 @@ func (d *database) describe(ctx context.Context, c *imports.Closure, v *view) er
 func compile(script string) (*plan.Graph, error) {
 	g, err := dataflow.Define("sql", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
 		sql.Run(g, "its table", script, connect.All(io.Discard))
-	}).Build(new(struct{}))
+	}).WithPlanner(plan.NewestPlanner).Build(new(struct{}))
 	if mistake, ok := errors.AsType[*dataflow.BuildError](err); ok {
 		return nil, fmt.Errorf("%s: %w", mistake.At.File, mistake.Err)
 	}
