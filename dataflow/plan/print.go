@@ -36,7 +36,11 @@ func (p *Plan) Text(w io.Writer) error {
 	b := bufio.NewWriter(w)
 	fmt.Fprintf(b, "flow %s: %s, %s, fingerprint %s\n", p.Graph.Flow, p.Graph.Guarantee,
 		count(p.Graph.Groups, "key group"), p.Fingerprint)
-	fmt.Fprintf(b, "%s, %s\n", plural(len(p.Vertices), "vertex", "vertices"), p.size())
+	fmt.Fprintf(b, "%s, %s", plural(len(p.Vertices), "vertex", "vertices"), p.size())
+	if p.Graph.Planner != nil {
+		fmt.Fprintf(b, ", planner %d", p.Graph.Planner.Version)
+	}
+	fmt.Fprintln(b)
 	for _, v := range p.Vertices {
 		p.vertexText(b, v)
 	}
