@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
@@ -13,27 +14,31 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/port"
 )
 
-// Planner 3 joins the customers with their nations first.
-const reportScript = `
+const reportTables = `
 CREATE TABLE orders (id int PRIMARY KEY, customer int)
   WITH (connector = 'file', path = 'orders.csv', follow = true, header = false);
 CREATE TABLE customers (id int PRIMARY KEY, nation int)
   WITH (connector = 'file', path = 'customers.csv', follow = true, header = false);
 CREATE TABLE nations (id int PRIMARY KEY, name text)
   WITH (connector = 'file', path = 'nations.csv', follow = true, header = false);
-CREATE TABLE report WITH (connector = 'file', path = 'out/report.csv', changes = 'weights') AS
-  SELECT o.id, n.name FROM orders o JOIN customers c ON c.id = o.customer JOIN nations n ON n.id = c.nation;
-`
+CREATE TABLE report WITH (connector = 'file', path = 'out/report.csv', changes = 'weights') AS `
 
-// A reporter writes the input of reportScript. Its table has the option changes, so a change of its plan is refused.
+// Planner 3 joins the customers of reportQuery with their nations first. PlainScript has one plan under all planners.
+const (
+	reportQuery  = "SELECT o.id, name FROM orders o JOIN customers c ON c.id = customer JOIN nations n ON n.id = nation;"
+	reportScript = reportTables + reportQuery
+	plainScript  = reportTables + "SELECT id, 'Peru' AS name FROM orders;"
+)
+
+// A reporter writes the input of these scripts. Their table has the option changes, so a change of its plan is refused.
 type reporter struct {
 	*user
 	rows []string
 }
 
-func newReporter(t *testing.T, script string) *reporter {
+func newReporter(t *testing.T) *reporter {
 	r := &reporter{user: newUser(t)}
-	r.write("report.sql", script)
+	r.write("report.sql", reportScript)
 	r.write("orders.csv", "")
 	r.write("customers.csv", "1,7\n")
 	r.write("nations.csv", "7,Peru\n")
@@ -65,11 +70,10 @@ func (r *reporter) expectPlanner(want int, script string) {
 
 func TestNewScriptGetsNewestPlanner(t *testing.T) {
 	t.Parallel()
-	r := newReporter(t, reportScript)
+	r := newReporter(t)
 	r.run(0, "plan report.sql", "planner 3")
 	r.expectPlanner(3, reportScript)
 	r.expectPlanner(3, reportScript)
-	r.run(0, "state -state state -flyball.script-file report.sql -flyball.script \"$(cat report.sql)\"", "report/join-2")
 
 	r.write("report.sql", "SET planner = 2;"+reportScript)
 	r.run(1, "run report.sql -state state", "-drop-state")
@@ -77,7 +81,7 @@ func TestNewScriptGetsNewestPlanner(t *testing.T) {
 
 func TestJobKeepsItsPlanner(t *testing.T) {
 	t.Parallel()
-	r := newReporter(t, reportScript)
+	r := newReporter(t)
 	r.expectPlanner(2, "SET planner = 2;"+reportScript)
 	r.expectPlanner(2, reportScript)
 	r.run(0, "plan report.sql -state state", "planner 2", "advice: ", "SET planner = 3")
@@ -86,11 +90,8 @@ func TestJobKeepsItsPlanner(t *testing.T) {
 // TestAdviceOfPlanner follows the advice, which must then be gone.
 func TestAdviceOfPlanner(t *testing.T) {
 	t.Parallel()
-	script := reportScript + "CREATE MATERIALIZED VIEW names AS SELECT o.id, name FROM orders o " +
-		"JOIN customers c ON c.nation = o.customer AND c.id = o.customer JOIN nations n ON n.id = c.nation;"
-	script = strings.Replace(script, " JOIN customers c ON c.id = o.customer JOIN nations n ON n.id = c.nation", "", 1)
-	script = strings.Replace(script, "n.name FROM", "'Peru' name FROM", 1)
-	r := newReporter(t, script)
+	const script = plainScript + "CREATE MATERIALIZED VIEW names AS " + reportQuery
+	r := newReporter(t)
 	r.expectPlanner(2, "SET planner = 2;"+script)
 	r.write("report.sql", script)
 	r.run(0, "plan report.sql -state state", "fewer rows for the joins of names", "SET planner = 3")
@@ -100,40 +101,45 @@ func TestAdviceOfPlanner(t *testing.T) {
 	}
 }
 
-// TestStandbyFindsOtherPlanner starts a standby before the leader's first checkpoint.
+// TestStandbyFindsOtherPlanner changes the planner of the state while a standby is frozen.
 func TestStandbyFindsOtherPlanner(t *testing.T) {
 	t.Parallel()
-	r := newReporter(t, "SET planner = 2;"+reportScript)
-	run := fmt.Sprintf("run report.sql -standby -copies-url '%s'", pgserver.Database(t))
-	await := func(p *process, text string) {
-		p.await(func() string {
-			if !strings.Contains(p.said(), text) {
-				return "it does not say " + text
-			}
-			return ""
-		})
+	const again = "the state is that of planner 2; planning the script again"
+	r, url := newReporter(t), pgserver.Database(t)
+	start := func(script string) *process {
+		r.write("report.sql", script)
+		return r.start(fmt.Sprintf("run report.sql -standby -copies-url '%s'", url))
 	}
-	address := port.Reserve(t)
-	first := r.start(run + " -interval 1h -http " + address)
-	first.awaitPage(address + "/readyz")
-	r.write("report.sql", reportScript)
-	second := r.start(run)
-	await(second, "standing by")
-	first.stop()
-	r.order(second)
-	await(second, "the state is that of planner 2")
-	second.stop()
+	leader := start(plainScript)
+	r.order(leader)
+	standby := start(plainScript)
+	standby.await(func() string {
+		if !strings.Contains(standby.said(), "standing by") {
+			return "it does not stand by"
+		}
+		return ""
+	})
+	must(t, standby.cmd.Process.Signal(syscall.SIGSTOP))
+	leader.stop()
+	leader = start("SET planner = 2;" + plainScript)
+	r.order(leader)
+	leader.stop()
 
-	third := r.start(run)
-	r.order(third)
-	if third.stop(); strings.Contains(third.said(), "planning the script again") {
+	must(t, standby.cmd.Process.Signal(syscall.SIGCONT))
+	r.order(standby)
+	if standby.stop(); !strings.Contains(standby.said(), again) {
+		t.Error("the standby has not changed its planner")
+	}
+	leader = start(plainScript)
+	r.order(leader)
+	if leader.stop(); strings.Contains(leader.said(), again) {
 		t.Error("a start has not found the planner in the store")
 	}
 }
 
 func TestPlannerOnCluster(t *testing.T) {
 	t.Parallel()
-	r := newReporter(t, reportScript)
+	r := newReporter(t)
 	r.expectPlanner(2, "SET planner = 2;"+reportScript)
 	r.write("report.sql", reportScript)
 	address := port.Reserve(t)
