@@ -179,3 +179,63 @@ func TestOrderOfJoinsKeepsKeys(t *testing.T) {
 		t.Error("no query has a key")
 	}
 }
+
+func TestAdviceOfNewerPlanner(t *testing.T) {
+	t.Parallel()
+	const outwards = "line JOIN orders ON o = l_o JOIN customer ON c = o_c"
+	for _, c := range []struct{ planner, from, want string }{
+		{secondPlanner, outwards, "planner 3 would be cheaper than planner 2: it would store fewer rows for the joins of q."},
+		{secondPlanner, strings.ReplaceAll(outwards, "JOIN", "LEFT JOIN"), "fewer rows"},
+		{secondPlanner, "line JOIN orders ON o = l_o JOIN part ON p = l_p WHERE p_type = 'A'", "fewer rows"},
+		{"", "line JOIN orders ON o = l_o", "it would store the rows of q more compactly."},
+		{thirdPlanner, outwards, ""},
+		{secondPlanner, "customer JOIN orders ON c = o_c JOIN line ON o = l_o", ""},
+		{secondPlanner, "line JOIN part ON p = l_p JOIN orders ON o = l_o", ""},
+		{secondPlanner, "orders JOIN customer ON c = o_c JOIN nation ON n = c_code::int", ""},
+		{secondPlanner, "click JOIN orders ON o = k_o JOIN customer ON c = o_c", ""},
+		{"", "click", ""},
+	} {
+		g, err := newWorld(t).build(c.planner + salesSchema + sinkOf("q", "SELECT * FROM "+c.from))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(g.Advice); !strings.Contains(got, c.want) || c.want == "" && g.Advice != nil {
+			t.Errorf("%s %s has the advice %s, want %q", c.planner, c.from, got, c.want)
+		}
+	}
+}
+
+// TestDefaultPlanner checks the version of a script, and that it resolves functions by its text alone.
+func TestDefaultPlanner(t *testing.T) {
+	t.Parallel()
+	const (
+		imported = "SET planner = 2; -- flyball:default\n"
+		hiding   = "CREATE FUNCTION abs(int) RETURNS text RETURN 'own';"
+	)
+	for _, c := range []struct {
+		setting      string
+		wanted, want int
+		takesOwn     bool
+	}{
+		{"", 0, 1, true},
+		{"", 2, 2, true},
+		{"", plan.NewestPlanner, 3, true},
+		{imported, 0, 2, false},
+		{imported, 1, 1, false},
+		{imported, plan.NewestPlanner, 3, false},
+		{"SET planner = 1;", plan.NewestPlanner, 1, true},
+		{secondPlanner, plan.NewestPlanner, 2, false},
+		{thirdPlanner, 4, 3, false},
+	} {
+		w := newWorld(t)
+		g, err := w.flow(c.setting + hiding + salesSchema + sinkOf("q", "SELECT abs(k_o) FROM click")).
+			WithPlanner(c.wanted).Build(&struct{}{})
+		w.must(err)
+		takesOwn := w.tables["q"].Columns[0].Type.Kind.IsString()
+		if g.Planner.Version != c.want || takesOwn != c.takesOwn {
+			t.Errorf("%+v: got planner %d and takesOwn %v", c, g.Planner.Version, takesOwn)
+		}
+	}
+	_, err := newWorld(t).flow(salesSchema + "SELECT * FROM click").WithPlanner(4).Build(&struct{}{})
+	wantError(t, err, "planner 4", "SET planner = 3")
+}

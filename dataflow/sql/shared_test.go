@@ -3,6 +3,7 @@ package sql_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -65,12 +66,15 @@ func TestAdviceOnJoins(t *testing.T) {
 			w := newWorld(t)
 			g, err := w.build(script)
 			w.must(err)
+			g.Advice = slices.DeleteFunc(g.Advice, isOfPlanner)
 			if got := adviceOf(g); !strings.HasPrefix(got, c.want) || len(g.Advice) != min(len(c.want), 1) {
 				t.Errorf("under planner %d, %q have the advice %q, want %q", planner, c.queries, got, c.want)
 			}
 		}
 	}
 }
+
+func isOfPlanner(advice plan.Warning) bool { return strings.HasPrefix(advice.Text, "planner ") }
 
 // A join of aggregates stores a row for each key, which is less than a shared join would.
 func TestNoAdviceOnJoinsOfAggregates(t *testing.T) {
@@ -100,6 +104,7 @@ func TestSharingAJoin(t *testing.T) {
 		for script, want := range map[string]int{before: 2, after: 1} {
 			g, err := j.build(fmt.Sprintf("SET planner = %d;", planner) + drawnSchema + script)
 			j.must(err)
+			g.Advice = slices.DeleteFunc(g.Advice, isOfPlanner)
 			joins := 0
 			for _, s := range g.Steps {
 				if s.Kind == "join" {

@@ -28,6 +28,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/bind"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/lower"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
 )
 
 // MaxScript is the limit of a script's size in bytes.
@@ -63,7 +64,7 @@ func Run(g *dataflow.Graph, file, text string, connectors map[string]connector.C
 	s, script := New(g), &fault.Script{File: file, Text: text}
 	s.catalog.Connectors, s.catalog.IsWhole = connectors, true
 	b := process.BuilderOf(g)
-	s.catalog.Uses = usesIn(script, connectors, b.WantedPlanner())
+	s.catalog.Uses = usesIn(script, s.catalog)
 	s.catalog.UsePlanner(b.WantedPlanner())
 	s.try(func() {
 		sinks := s.catalog.Script(script)
@@ -77,6 +78,7 @@ func Run(g *dataflow.Graph, file, text string, connectors map[string]connector.C
 				"the script has no output; add INSERT, CREATE TABLE AS, CREATE MATERIALIZED VIEW or SELECT")
 		}
 		s.flow.Write(sinks...)
+		s.flow.AdvisePlanner(sinks, func() []*rel.Sink { return bindAgain(script, s.catalog, false) })
 	})
 }
 

@@ -123,12 +123,13 @@ func (w *world) add(table string, rows ...string) {
 	})
 }
 
-func (w *world) build(script string) (*plan.Graph, error) {
-	f := dataflow.Define("sql", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
+func (w *world) flow(script string) *dataflow.Flow {
+	return dataflow.Define("sql", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
 		sql.Run(g, "job.sql", script, map[string]connector.Connector{"mem": w, "print": w, "serve": w, "keeper": keeper{w}})
 	}).WithKeyGroups(8)
-	return f.Build(f.Params())
 }
+
+func (w *world) build(script string) (*plan.Graph, error) { return w.flow(script).Build(&struct{}{}) }
 
 func (w *world) start(script string) {
 	w.t.Helper()

@@ -43,6 +43,7 @@ type Flow struct {
 	lastID  expr.ID        // negative, unlike those of queries
 
 	hasFewerKeys map[string]bool // by the name of a join; see withoutFallibleKeys
+	savings      savings
 }
 
 // New returns a flow that adds steps to g.
@@ -52,6 +53,7 @@ func New(g *dataflow.Graph, c *bind.Catalog) *Flow {
 		sources: map[*rel.Source]connector.Source{}, views: map[*rel.View]stream{}, roles: map[string]int{},
 		reaches:      rel.Reaches{},
 		hasFewerKeys: map[string]bool{},
+		savings:      savings{},
 	}
 	c.IsFormer = f.isFormer
 	return f

@@ -78,9 +78,12 @@ func (j *storedJoin) advice() string {
 	return text
 }
 
-// enumerate joins two or more names as in a sentence.
+// enumerate joins names as in a sentence.
 func enumerate(names []string) string {
 	last := len(names) - 1
+	if last == 0 {
+		return names[0]
+	}
 	return strings.Join(names[:last], ", ") + " and " + names[last]
 }
 

@@ -185,7 +185,12 @@ const packed = " packed"
 
 // packs reports whether a step on some inputs stores its rows in B+ trees.
 func (f *Flow) packs(inputs ...stream) bool {
-	return f.catalog.Planner.Version >= 2 && slices.ContainsFunc(inputs, func(s stream) bool { return s.updates })
+	updates := slices.ContainsFunc(inputs, func(s stream) bool { return s.updates })
+	if updates && f.catalog.Planner.Version < 2 {
+		f.savings.add(smallerRows, f.owner)
+		return false
+	}
+	return updates
 }
 
 // whole returns an expression for the encoding of some values. As a key, it tells 1.0 from 1.00.
