@@ -43,8 +43,8 @@ const (
 )
 
 // addBlock adds the records of the next lines to an intake, as far as the BlockDecoder takes them. It returns the size
-// of these lines, which is at most the given one.
-func (r *Reader) addBlock(to Intake, size int) int {
+// of these lines, which is at most the given one, and whether they were a whole block.
+func (r *Reader) addBlock(to Intake, size int) (used int, isWhole bool) {
 	in, b := to.(blockIntake), &r.blocks
 	free := (operator.BatchBytes - in.Bytes()) / 2 // for the records, and as much for their strings
 	block := r.Scanner.WholeLines(int(min(int64(min(size, free, plaintext.BlockBytes)), r.End-r.Scanner.Pos)))
@@ -52,7 +52,7 @@ func (r *Reader) addBlock(to Intake, size int) int {
 	b.pause = min(max(minPause, 2*b.pause), maxPause)
 	b.left = b.pause
 	if room < minLines {
-		return 0
+		return 0, false
 	}
 	n, used := b.decoder.DecodeBlock(block, r.Add.Slots(to, room), room)
 	if n == room || used >= len(block)/2 {
@@ -66,7 +66,7 @@ func (r *Reader) addBlock(to Intake, size int) int {
 	if r.Scanner.Pos < end.Pos {
 		r.Raw = r.Scanner.SkipTo(end)
 	}
-	return used
+	return used, used == len(block)
 }
 
 // scanTaken moves the Scanner to the line of a block whose record the intake is taking. The intake asks for its place

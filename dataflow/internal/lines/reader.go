@@ -182,10 +182,13 @@ func (r *Reader) Read(ctx context.Context, in Intake, size int) (left int, err e
 // addLines is the loop of Read that runs for each record. It also returns after a line that it has not added.
 func (r *Reader) addLines(ctx context.Context, in Intake, size int) (int, error) {
 	for isFull := false; !isFull && size > 0; {
-		// At least one line follows each block, because the block may have stopped before it.
 		if r.blocks.decoder != nil && r.blocks.left == 0 && r.hasHeader {
-			if size -= r.addBlock(in, size); size == 0 || in.Full() {
+			used, isWhole := r.addBlock(in, size)
+			if size -= used; size == 0 || in.Full() {
 				break
+			}
+			if isWhole { // otherwise the decoder may have stopped before the next line
+				continue
 			}
 		}
 		if r.Scanner.Pos >= r.End {

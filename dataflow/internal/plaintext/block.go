@@ -21,8 +21,10 @@ func (d *CSVDecoder) DecodeBlock(block []byte, records unsafe.Pointer, room int)
 	if d.rows.quotes == NoQuotes {
 		quote = comma
 	}
-	var memory stopMemory
-	stops, size := memory.find(block, comma, quote), d.record.Size()
+	if d.stops == nil {
+		d.stops = new(stopMemory)
+	}
+	stops, size, hasNulls := d.stops.find(block, comma, quote), d.record.Size(), len(d.options.Nulls) > 0
 
 	for ; n < room; n++ {
 		columns, last, hasQuotes := cutRow(block, used, stops, comma)
@@ -46,8 +48,9 @@ func (d *CSVDecoder) DecodeBlock(block []byte, records unsafe.Pointer, room int)
 					column = column[1 : len(column)-1]
 				}
 				// Few cells need the call of setText.
-				if c.mayLack && c.setText(record, column, isQuoted) != nil ||
-					!c.mayLack && c.set(unsafe.Add(record, c.offset), column) != nil {
+				mayBeMissing := c.mayLack && (len(column) == 0 || hasNulls)
+				if (mayBeMissing || c.set(unsafe.Add(record, c.offset), column) != nil) &&
+					c.setText(record, column, isQuoted) != nil {
 					return n, used
 				}
 			}

@@ -55,6 +55,7 @@ type CSVDecoder struct {
 	isLearning       bool     // LearnMarks has seen the header
 
 	assemble func(record unsafe.Pointer) // nil unless the columns are dynamic
+	stops    *stopMemory                 // of DecodeBlock; nil before its first call
 }
 
 // NewCSVDecoder returns a decoder for the lines of one text. The columns are those of the struct
@@ -85,8 +86,9 @@ func (d *CSVDecoder) cellsInOrder(columns []Column, n notation) (cells []cell) {
 	return cells
 }
 
-// CacheBytes returns the memory of the decoder's caches, without the strings in them.
-func (d *CSVDecoder) CacheBytes() (n int64) {
+// CacheBytes returns the memory of the decoder's caches and buffers, without the strings in them.
+func (d *CSVDecoder) CacheBytes() int64 {
+	n := int64(unsafe.Sizeof(stopMemory{}))
 	for i := range d.columns {
 		if d.columns[i].kind == reflect.String && d.assemble == nil {
 			n += int64(unsafe.Sizeof(stringCache{}))
