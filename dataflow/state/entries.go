@@ -123,8 +123,16 @@ func (t *Table) find(g *group, key unsafe.Pointer, lowHash uint32) int {
 		b := &x.buckets[at]
 		for m := b.match(tag); m != 0; m &= m - 1 {
 			pos := int(b.positions[firstSlot(m)])
-			if e := g.entry(pos); t.keyWords > 0 && sameWords(e, key, t.keyWords) ||
-				t.keyWords == 0 && t.keyType.Equal(e, key) {
+			var isSame bool
+			switch e := g.entry(pos); {
+			case t.keyWords > 0:
+				isSame = sameWords(e, key, t.keyWords)
+			case t.hasTextKeys:
+				isSame = sameText(*(*string)(e), *(*string)(key))
+			default:
+				isSame = t.keyType.Equal(e, key)
+			}
+			if isSame {
 				return pos
 			}
 		}
@@ -141,6 +149,14 @@ const maxKeyWords = 2
 func sameWords(p, q unsafe.Pointer, n int) bool {
 	last := 8 * (n - 1)
 	return *(*uint64)(p) == *(*uint64)(q) && *(*uint64)(unsafe.Add(p, last)) == *(*uint64)(unsafe.Add(q, last))
+}
+
+// sameText reports whether two strings are equal. Strings of four to eight bytes need no call.
+func sameText(a, b string) bool {
+	if n := len(a); n == len(b) && n >= 4 && n <= 8 {
+		return a[:4] == b[:4] && a[n-4:][:4] == b[n-4:][:4]
+	}
+	return a == b
 }
 
 // insert adds a key that is not in the table and returns its position.

@@ -79,6 +79,7 @@ type Table struct {
 	valueOffset, metaOffset uintptr
 	keyType                 *codec.KeyType
 	keyWords                int // of keys that sameWords can compare, otherwise 0
+	hasTextKeys             bool
 	hash                    func(key unsafe.Pointer) uint64
 	own                     func(key unsafe.Pointer) // see TableSpec.Own; nil if keys need no copy
 	isScanned               bool                     // entries have pointers that the garbage collector follows
@@ -172,6 +173,7 @@ func (t *Table) setKeys(spec TableSpec) (err error) {
 	if n := t.keyType.Words(); n <= maxKeyWords {
 		t.keyWords = n
 	}
+	t.hasTextKeys = spec.Key == reflect.TypeFor[string]()
 	t.keyDecoder, t.decodedKey = t.key, t.keyType.New()
 	t.keySizer = codec.SizerOf(spec.Key)
 	t.keepsHashes = t.keySizer != nil

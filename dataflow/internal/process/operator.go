@@ -203,6 +203,10 @@ func (m *Operator) enterRecord(key unsafe.Pointer, hash uint64, at operator.Time
 		*(*uint64)(s.typedKey), *(*uint64)(s.entry) = *(*uint64)(key), *(*uint64)(key)
 		return nil
 	}
+	if s.keys.isString {
+		*(*string)(s.typedKey), *(*string)(s.entry) = *(*string)(key), *(*string)(key)
+		return nil
+	}
 	s.keys.Copy(s.typedKey, key)
 	if s.keys.isDirect() {
 		s.keys.Copy(s.entry, key)
