@@ -99,12 +99,14 @@ type Column struct {
 }
 
 // KeyOf returns the key of a row.
-func (t *Table) KeyOf(r Row) Row {
-	b := make([]byte, 0, 64)
+func (t *Table) KeyOf(r Row) Row { return Row(t.AppendKey(make([]byte, 0, 64), r)) }
+
+// AppendKey appends the key of a row.
+func (t *Table) AppendKey(b []byte, r Row) []byte {
 	for _, i := range t.Key {
 		b = row.Append(b, row.Canonical(r.At(i)))
 	}
-	return Row(b)
+	return b
 }
 
 // AllowDuplicates makes the script at least once, for a sink that shows rows before their commit. Its state and its

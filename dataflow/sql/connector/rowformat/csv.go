@@ -108,15 +108,36 @@ func (c *column) csvSetter(to *row.Value, n plaintext.Notation) func(unsafe.Poin
 			}
 			return err
 		}
-	}
-	return func(_ unsafe.Pointer, text []byte) (err error) {
-		if *to, err = c.parse(view(text), c.Type); err == nil {
+	case c.Type.Precision != 0:
+	case k == row.Text:
+		return func(_ unsafe.Pointer, text []byte) error {
+			if !row.IsText(view(text)) {
+				return c.set(to, text)
+			}
+			to.Kind, to.S = k, view(text)
 			return nil
-		} else if !utf8.Valid(text) {
-			return fmt.Errorf("%w; name the encoding of the file, as in encoding = 'windows-1252'", c.blame(err))
 		}
-		return c.blame(err)
+	case k.IsTime() && !c.isInferred:
+		return func(_ unsafe.Pointer, text []byte) error {
+			v, ok := row.ParseISO(view(text), k, c.zone)
+			if !ok {
+				return c.set(to, text)
+			}
+			to.Kind, to.N = k, v.N
+			return nil
+		}
 	}
+	return func(_ unsafe.Pointer, text []byte) error { return c.set(to, text) }
+}
+
+// set parses a value that is not a number.
+func (c *column) set(to *row.Value, text []byte) (err error) {
+	if *to, err = c.parse(view(text), c.Type); err == nil {
+		return nil
+	} else if !utf8.Valid(text) {
+		return fmt.Errorf("%w; name the encoding of the file, as in encoding = 'windows-1252'", c.blame(err))
+	}
+	return c.blame(err)
 }
 
 // parseNumber parses a number as spreadsheets write them.

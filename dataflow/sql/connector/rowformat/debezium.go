@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/connect"
@@ -50,10 +51,15 @@ func (d *Debezium) Start(ctx context.Context, site operator.Site) error {
 	return d.after.Start(ctx, site)
 }
 
+// builders has the memory for the rows and keys of changes. The tables that store these copy them.
+var builders = sync.Pool{New: func() any { return new(row.Builder) }}
+
 var event = membersOf("before", "after", "op", "ts_ms")
 
 // Decode returns the change of an event. It has no key if the event is null, or a deletion without the old row.
 func (d *Debezium) Decode(message []byte) (c Change, err error) {
+	rows := builders.Get().(*row.Builder)
+	defer builders.Put(rows)
 	payload, decode := d.after.unwrap(message)
 	if payload == nil || connect.IsNull(payload) {
 		return c, nil
@@ -66,7 +72,7 @@ func (d *Debezium) Decode(message []byte) (c Change, err error) {
 	c.Millis, _ = plaintext.ParseSmallInt(values[3])
 	switch string(op) {
 	case `"d"`:
-		c.Key, err = d.oldKey(message, before)
+		c.Key, err = d.oldKey(rows, message, before)
 		return c, err
 	case `"c"`, `"r"`, `"u"`:
 	case `"t"`:
@@ -75,7 +81,7 @@ func (d *Debezium) Decode(message []byte) (c Change, err error) {
 	default:
 		return c, errors.New("the event has no op c, r, u or d; read plain rows with format = 'json'")
 	}
-	switch c.Row, err = d.after.decodeWith(after, decode); {
+	switch c.Row, err = d.after.build(rows, after, decode); {
 	case err != nil:
 		return c, err
 	case c.Row == "":
@@ -83,23 +89,32 @@ func (d *Debezium) Decode(message []byte) (c Change, err error) {
 	case d.table.EventTime != nil && isPartial(c.Row):
 		return c, fmt.Errorf("%w, or remove the option event_time", errPartial)
 	}
-	c.Key = d.table.KeyOf(c.Row)
-	if old, err := d.oldKey(message, before); err == nil && old != c.Key { // an update need not have the old key
+	c.Key = rows.End(d.table.AppendKey(rows.Begin(), c.Row))
+	if old, err := d.oldKey(rows, message, before); err == nil && old != c.Key { // an update need not have the old key
 		c.OldKey = old
 	}
 	return c, nil
 }
 
-func (d *Debezium) oldKey(message, before []byte) (row.Row, error) {
+func (d *Debezium) oldKey(rows *row.Builder, message, before []byte) (row.Row, error) {
 	if isNull(before) {
 		return "", nil
 	}
 	_, decode := d.before.unwrap(message)
-	key, err := d.before.decodeWith(before, decode)
+	key, err := d.before.build(rows, before, decode)
 	if err != nil {
 		return "", fmt.Errorf("before: %w", err)
 	}
-	return d.key.KeyOf(key), nil
+	return rows.End(d.key.AppendKey(rows.Begin(), key)), nil
+}
+
+// build is decodeWith for a row that shares its memory with others, unless it has a schema.
+func (j *JSON) build(rows *row.Builder, object []byte, decode connect.Conversion) (row.Row, error) {
+	if decode != nil || isNull(object) {
+		return j.decodeWith(object, decode)
+	}
+	b, err := j.appendRow(rows.Begin(), object)
+	return rows.End(b), err
 }
 
 // DebeziumInput returns the decoder of files with an event in each line.

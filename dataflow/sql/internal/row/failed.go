@@ -13,7 +13,10 @@ const failedStart = "\x1f\x9f"
 func FailedOf(description string) Value { return Value{Kind: Failed, N: 0x9f - 0x100, S: description} }
 
 // MayHaveFailed is a quick test that is true for each row with a failed value, and for few others.
-func (r Row) MayHaveFailed() bool { return strings.Contains(string(r), failedStart) }
+func (r Row) MayHaveFailed() bool {
+	i := strings.IndexByte(string(r), failedStart[1]) // faster than Contains, and text in ASCII lacks this byte
+	return i >= 0 && strings.Contains(string(r[max(i-1, 0):]), failedStart)
+}
 
 // Unknown is the error of an expression that has read a failed value.
 type Unknown struct{ Value Value }

@@ -55,41 +55,73 @@ func Nulls(n int) Row { return Row(make([]byte, n)) }
 
 // Next returns the first value of a row that is not empty, and the others.
 func (r Row) Next() (v Value, rest Row) {
-	tag := r[0]
-	v.Kind, r = Kind(tag&kindMask), r[1:]
+	v, end := r.valueAt(0)
+	return v, r[end:]
+}
+
+// valueAt returns the value at an offset, and the offset behind it.
+func (r Row) valueAt(at int) (v Value, end int) {
+	tag := r[at]
+	v.Kind, at = Kind(tag&kindMask), at+1
 	if v.Kind == Null {
-		return v, r
+		return v, at
 	}
 	if v.Kind < Text || v.Kind > Array {
-		size, u := int(tag>>5)+1, uint64(0)
-		if len(r) >= 8 {
-			u = word(string(r))
-		} else {
-			for i := size - 1; i >= 0; i-- {
-				u = u<<8 | uint64(r[i])
-			}
-		}
+		size := int(tag>>5) + 1
 		unused := uint(64-8*size) & 63
-		v.N, r = int64(u<<unused)>>unused, r[size:]
-		if v.Kind < Text {
-			return v, r
+		switch at += size; {
+		case at >= 8:
+			v.N = int64(word(string(r[at-8:at]))) >> unused
+		case len(r) >= at-size+8:
+			v.N = int64(word(string(r[at-size:]))<<unused) >> unused
+		default:
+			for i := at - size; i < at; i++ {
+				v.N = int64(uint64(v.N)>>8 | uint64(r[i])<<56)
+			}
+			v.N >>= unused
 		}
-		v.Scale, r = r[0], r[1:]
+		if v.Kind < Text {
+			return v, at
+		}
+		v.Scale, at = r[at], at+1
 	}
-	n, i := int(r[0]&0x7f), 1
-	for ; r[i-1] >= 0x80; i++ {
-		n |= int(r[i]&0x7f) << (7 * i)
+	n := int(r[at] & 0x7f)
+	for shift := 7; r[at] >= 0x80; shift += 7 {
+		at++
+		n |= int(r[at]&0x7f) << shift
 	}
-	v.S = string(r[i : i+n])
-	return v, r[i+n:]
+	v.S = string(r[at+1 : at+1+n])
+	return v, at + 1 + n
 }
 
 // Decode sets values to the first values of the row, and returns the others.
 func (r Row) Decode(values []Value) (rest Row) {
+	at := 0
 	for i := range values {
-		values[i], r = r.Next()
+		values[i], at = r.valueAt(at)
 	}
-	return r
+	return r[at:]
+}
+
+// Locate sets offsets[i+1] to the offset behind value i, for as many values as there are flags in isWanted. It decodes
+// only the wanted ones, each to its place in values.
+func (r Row) Locate(offsets []int, isWanted []bool, values []Value) {
+	at := 0
+	for i, wanted := range isWanted {
+		switch k := Kind(r[at] & kindMask); {
+		case wanted:
+			values[i], at = r.valueAt(at)
+		case k == Null:
+			at++
+		case k < Text:
+			at += int(r[at]>>5) + 2
+		case k <= Array && r[at+1] < 0x80:
+			at += int(r[at+1]) + 2
+		default:
+			_, at = r.valueAt(at)
+		}
+		offsets[i+1] = at
+	}
 }
 
 // Values returns all values of the row.
@@ -104,8 +136,8 @@ func (r Row) Values() (values []Value) {
 
 // At returns the value with an index.
 func (r Row) At(i int) (v Value) {
-	for ; i >= 0; i-- {
-		v, r = r.Next()
+	for at := 0; i >= 0; i-- {
+		v, at = r.valueAt(at)
 	}
 	return v
 }
@@ -116,16 +148,21 @@ func word(s string) uint64 {
 
 // A Builder makes rows in blocks of memory that they share, which saves an allocation for each. Clone a row before
 // keeping it for long. The zero value is ready for use.
-type Builder struct{ free []byte }
+type Builder struct {
+	free []byte
+	room int // the length of the longest recent row, up to maxRoom
+}
 
 const (
-	blockSize = 4096
-	minFree   = 320
+	blockSize = 16 << 10
+	maxRoom   = blockSize / 4
+	// spareRoom is for a row that is a little longer than the recent ones, and for the whole word that Append writes.
+	spareRoom = 64
 )
 
-// Begin returns an empty buffer, to which the caller appends values.
+// Begin returns an empty buffer, to which the caller appends values. It has room for a row like the recent ones.
 func (b *Builder) Begin() []byte {
-	if cap(b.free) < minFree {
+	if cap(b.free) < b.room+spareRoom {
 		b.free = make([]byte, 0, blockSize)
 	}
 	return b.free
@@ -136,7 +173,7 @@ func (b *Builder) End(buf []byte) Row {
 	if len(buf) == 0 {
 		return ""
 	}
-	b.free = buf[len(buf):]
+	b.free, b.room = buf[len(buf):], min(max(len(buf), b.room-b.room/64), maxRoom)
 	return Row(unsafe.String(&buf[0], len(buf)))
 }
 

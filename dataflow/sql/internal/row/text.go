@@ -99,8 +99,27 @@ const maxName = 63
 
 var ltreePath = regexp.MustCompile(`^([-_\pL\pM\pN]+(\.[-_\pL\pM\pN]+)*)?$`)
 
+// IsText reports whether s is UTF-8 without zero bytes. It reads ASCII a word at a time.
+func IsText(s string) bool {
+	const lowBits, highBits = 0x0101010101010101, 0x8080808080808080
+	var odd uint64 // gets a high bit from each byte that is zero or not ASCII
+	if len(s) < 8 {
+		for i := range len(s) {
+			odd |= uint64(s[i] | (s[i] - 1))
+		}
+	} else {
+		for i := 0; i < len(s)-8; i += 8 {
+			w := word(s[i : i+8])
+			odd |= w | (w - lowBits)
+		}
+		w := word(s[len(s)-8:])
+		odd |= w | (w - lowBits)
+	}
+	return odd&highBits == 0 || utf8.ValidString(s) && strings.IndexByte(s, 0) < 0
+}
+
 func parseString(s string, k Kind) (Value, error) {
-	if !utf8.ValidString(s) || strings.IndexByte(s, 0) >= 0 || k == Ltree && !ltreePath.MatchString(s) {
+	if !IsText(s) || k == Ltree && !ltreePath.MatchString(s) {
 		return Value{}, errSyntax
 	}
 	if k == Name && len(s) > maxName {

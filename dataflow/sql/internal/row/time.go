@@ -117,11 +117,11 @@ func cutFraction(s string) (micros int64, rest string) {
 		return 0, s
 	}
 	n := 1
-	for n < len(s) && isDigit(s[n]) {
-		n++
+	for ; n < len(s) && isDigit(s[n]); n++ {
+		micros = micros*10 + int64(s[n]-'0')
 	}
 	if n <= 7 {
-		return int64(atoi(s[1:n])) * Pow10[7-n], s[n:]
+		return micros * Pow10[7-n], s[n:]
 	}
 	f, _ := strconv.ParseFloat(s[:n], 64)
 	return int64(math.RoundToEven(f * Second)), s[n:]
@@ -138,45 +138,28 @@ const (
 )
 
 func parseTime(s string, k Kind, zone *time.Location, order DateOrder) (Value, error) {
+	if v, ok := ParseISO(s, k, zone); ok {
+		return v, nil
+	}
+	lower := strings.ToLower(s)
+	if sign, word := cutSign(lower); word == "infinity" {
+		return InfinityOf(k, int(sign)), nil
+	}
+	if lower == "epoch" {
+		return Value{Kind: k}, nil
+	}
+	if word := clockWord.FindString(lower); word != "" {
+		return Value{}, Unsupported("the time '" + word + "' is not supported; " + ClockRemedy)
+	}
 	c := Civil{Zone: zone}
-	if !c.readISO(s) {
-		lower := strings.ToLower(s)
-		if sign, word := cutSign(lower); word == "infinity" {
-			return InfinityOf(k, int(sign)), nil
-		}
-		if lower == "epoch" {
-			return Value{Kind: k}, nil
-		}
-		if word := clockWord.FindString(lower); word != "" {
-			return Value{}, Unsupported("the time '" + word + "' is not supported; " + ClockRemedy)
-		}
-		c = Civil{Zone: zone}
-		if err := c.read(s, order); err != nil {
-			return Value{}, err
-		}
+	if err := c.read(s, order); err != nil {
+		return Value{}, err
 	}
 	v, ok := c.Value(k)
 	if !ok {
 		return Value{}, errRange
 	}
 	return v, nil
-}
-
-// readISO is the fast way for the usual forms.
-func (c *Civil) readISO(s string) bool {
-	if len(s) < 10 || s[4] != '-' || s[7] != '-' {
-		return false
-	}
-	c.Year, c.Month, c.Day = atoi(s[:4]), atoi(s[5:7]), atoi(s[8:10])
-	if s = s[10:]; len(s) >= 9 && (s[0] == ' ' || s[0] == 'T') && s[3] == ':' && s[6] == ':' {
-		fraction, rest := cutFraction(s[9:])
-		c.Hour, c.Minute, c.Micros = atoi(s[1:3]), atoi(s[4:6]), int64(atoi(s[7:9]))*Second
-		if c.Micros < 0 || c.Micros > Minute || rest != "" && !c.ReadOffset(rest) {
-			return false
-		}
-		c.Micros, s = c.Micros+fraction, ""
-	}
-	return s == "" && min(c.Year-1, c.Month, c.Day, c.Hour, c.Minute) >= 0
 }
 
 // ReadOffset sets the offset if s is one, such as Z, -08, +0530 or +05:30.
