@@ -172,7 +172,7 @@ func (f *Flow) extend(in stream, n *rel.Node) stream {
 			"now(); compare it with a column of one table, use current_date or date_trunc('minute', now()), or "+
 			"compute it when you read")
 	}
-	rows := s.admitting(d.Admission()).keyed(in, "in", whole(columns), nil)
+	rows := s.admitting(d.Admission()).keyed(in, "in", steps.Whole(columns), nil)
 	out := s.output(d.Add(rows, s.name, s.keyed(f.readClock(), "time", nil, nil), s.stores(true)))
 	out.pass(in, columns)
 	for i, column := range timed.New {

@@ -88,7 +88,7 @@ func (f *Flow) bag(t *rel.Sink, in stream, values []*expr.Expr) {
 	if !in.isStored {
 		s.unbounded(in.grows, "each distinct row from %[1]s; read recent(%[1]s, interval)")
 	}
-	table := dataflow.TableOf(s.net(t).Copies(s.keyed(in, "in", whole(values), nil), s.name, s.stores(true)))
+	table := dataflow.TableOf(s.net(t).Copies(s.keyed(in, "in", steps.Whole(values), nil), s.name, s.stores(true)))
 	checkConnector(t.At, &t.Table, t.Connector.Upsert(table, &t.Table, tableOptions(t)...))
 }
 
@@ -156,7 +156,7 @@ func (f *Flow) changes(t *rel.Sink, in stream, keys, values []*expr.Expr) {
 
 	var rows steps.Stream
 	if in.updates {
-		rows = s.net(t).Weights(s.keyed(in, "in", whole(values), nil), s.name, s.stores(true),
+		rows = s.net(t).Weights(s.keyed(in, "in", steps.Whole(values), nil), s.name, s.stores(true),
 			func(p *plan.Step) { p.HasRows = false })
 	} else {
 		s.calc(in, "/in", &rows, nil, append(values, expr.Const(row.IntOf(1), row.Type{Kind: row.Int8}, t.At)))

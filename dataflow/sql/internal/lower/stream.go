@@ -9,9 +9,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
-	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
-	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/steps"
 )
 
@@ -191,18 +189,4 @@ func (f *Flow) packs(inputs ...stream) bool {
 		return false
 	}
 	return updates
-}
-
-// whole returns an expression for the encoding of some values. As a key, it tells 1.0 from 1.00.
-func whole(values []*expr.Expr) []*expr.Expr {
-	return []*expr.Expr{expr.Custom("row", row.Type{Kind: row.Bytea}, fault.Pos{}, func(args []expr.Eval) expr.Eval {
-		var rows row.Builder
-		return func(values []row.Value) row.Value {
-			b := rows.Begin()
-			for _, arg := range args {
-				b = row.Append(b, arg(values))
-			}
-			return row.Value{Kind: row.Bytea, S: string(rows.End(b))}
-		}
-	}, values...)}
 }

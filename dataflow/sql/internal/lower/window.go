@@ -164,7 +164,7 @@ func (f *Flow) recent(n *rel.Node, in stream) stream {
 	columns := in.needed(n.Needed)
 	s := f.step(n.At, "recent", "recent "+n.Span.String()+in.list("with", columns), in)
 	s.grows = ""
-	out := s.output(steps.Recent(s.keyed(in, "in", whole(columns), nil), s.name, s.query, n.Span, s.stores(true),
+	out := s.output(steps.Recent(s.keyed(in, "in", steps.Whole(columns), nil), s.name, s.query, n.Span, s.stores(true),
 		func(p *plan.Step) { p.ByEventTime = true }))
 	out.pass(in, columns)
 	return out

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow"
+	"github.com/flyball-stream/flyball/dataflow/invariants"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
@@ -44,7 +45,10 @@ type Problem struct {
 
 // New returns the operator of a subtask, which emits batches of a pool.
 func (d *Calc) New(pool operator.Shape) operator.Operator {
-	c := &calc{Calc: d, pool: pool, slots: map[expr.ID]int{}, isRead: make([]bool, len(d.Columns))}
+	c := &calc{
+		Calc: d, pool: pool, slots: map[expr.ID]int{},
+		isRead: make([]bool, len(d.Columns)), offsets: make([]int, len(d.Columns)+1),
+	}
 	c.define(d.Columns)
 	c.run = c.compile(d.Stages)
 	if d.Problem != nil {
@@ -60,16 +64,22 @@ type calc struct {
 	*Calc
 	slots  map[expr.ID]int
 	values []row.Value
-	isRead []bool // by column of the input
-	width  int    // of the part of a row that has these columns
+	isRead []bool // by column of the input: the fast path needs its value
+	width  int    // the number of columns that it must locate
 	run    func()
 	rows   row.Builder
 	rt     *operator.Runtime
 
 	// The change in progress.
-	in Change
-	at operator.Timestamp
+	in      Change
+	offsets []int // of its columns up to width, and of its end
+	at      operator.Timestamp
 	care
+
+	// A substring of a row keeps a whole block of rows in memory. So the output shares the memory of the input only if
+	// such substrings were at least half of the previous batch.
+	shares             bool
+	inBytes, spanBytes int // of the batch in progress
 
 	sums         consolidator
 	consolidates bool // the batch in progress
@@ -90,11 +100,20 @@ func (c *calc) define(columns []*expr.Expr) (first int) {
 	return first
 }
 
-func (c *calc) slot(id expr.ID) int {
+// indexOf returns the index of a column among the values.
+func (c *calc) indexOf(id expr.ID) int {
 	i, ok := c.slots[id]
 	if !ok {
 		panic(fmt.Sprintf("sql: no step computes column %d", id))
 	}
+	return i
+}
+
+func (c *calc) isInput(id expr.ID) bool { return c.indexOf(id) < len(c.Columns) }
+
+// slot is indexOf for an expression that reads the value.
+func (c *calc) slot(id expr.ID) int {
+	i := c.indexOf(id)
 	if i < len(c.isRead) {
 		c.isRead[i], c.width = true, max(c.width, i+1)
 	}
@@ -167,7 +186,7 @@ func (c *calc) compileMap(n *rel.Node, rest []*rel.Node) func() {
 	first, evals := len(c.values), []expr.Eval(nil)
 	for i, e := range n.Exprs {
 		if e.Op == expr.OpColumn {
-			c.slots[n.New[i].Column] = c.slot(e.Column)
+			c.slots[n.New[i].Column] = c.indexOf(e.Column)
 		} else {
 			evals = append(evals, e.Compile(c.slot))
 			c.define(n.New[i : i+1])
@@ -223,34 +242,31 @@ func (c *calc) compileExpand(n *rel.Node, rest []*rel.Node) func() {
 }
 
 func (c *calc) compileOutput() func() {
-	keys := c.compileAll(c.Keys)
-	isInput := slices.EqualFunc(c.Values, c.Columns, func(e, column *expr.Expr) bool {
-		return e.Op == expr.OpColumn && c.slots[e.Column] == c.slots[column.Column]
-	})
-	var values []expr.Eval
-	if !isInput {
-		values = c.compileAll(c.Values)
-	}
+	keys, values := c.project(c.Keys, true), c.project(c.Values, false)
 	careful := c.compileCarefulOutput()
 	return func() {
 		if c.isCareful {
 			careful()
 			return
 		}
-		b := c.rows.Begin()
-		for _, key := range keys {
-			b = row.Append(b, row.Canonical(key(c.values)))
-		}
-		n := len(b)
-		for _, value := range values {
-			b = row.Append(b, value(c.values))
-		}
-		if both := c.rows.End(b); isInput {
-			c.emit(both, c.in.Row)
-		} else {
-			c.emit(both[:n], both[n:])
+		key := c.result(keys)
+		c.emit(key, c.result(values))
+	}
+}
+
+// result returns the result of a projection, if possible without a copy.
+func (c *calc) result(p projection) row.Row {
+	if len(p) == 0 {
+		return ""
+	}
+	if p.isSpan() {
+		r := c.span(p[0])
+		c.spanBytes += len(r)
+		if c.shares {
+			return r
 		}
 	}
+	return c.rows.End(c.encode(c.rows.Begin(), p))
 }
 
 // Open implements [operator.Opener].
@@ -289,6 +305,7 @@ func (c *calc) Process(_ int, b operator.Batch, out operator.Outbox) (err error)
 		return fmt.Errorf("sql: a batch of type %T", b)
 	}
 	c.sums.drain(c.send)
+	c.shares, c.inBytes, c.spanBytes = 2*c.spanBytes >= c.inBytes, 0, 0
 	b.Release()
 	c.flush()
 	return c.err
@@ -307,7 +324,12 @@ func (c *calc) apply(in Change, at operator.Timestamp) {
 		c.applyFlawed()
 		return
 	}
-	in.Row.Decode(c.values[:c.width])
+	if invariants.Enabled && len(in.Row.Values()) != len(c.Columns) {
+		invariants.Failf("sql: step %s expects %d columns, and has got %v", c.Name, len(c.Columns), in.Row)
+	}
+	in.Row.Locate(c.offsets, c.isRead[:c.width], c.values)
+	c.offsets[len(c.Columns)] = len(in.Row)
+	c.inBytes += len(in.Row)
 	c.try(c.run)
 }
 

@@ -99,9 +99,10 @@ func (c *calc) compileCarefulOutput() func() {
 	if c.Admission.whole != nil {
 		keys, values = nil, c.Admission.whole
 	}
-	width := c.width // of the fast path, which may not need these values
-	evals := c.compileAll(slices.Concat(keys, values))
-	c.width = width
+	var evals []expr.Eval
+	for _, e := range slices.Concat(keys, values) {
+		evals = append(evals, e.Compile(c.indexOf)) // the slow path decodes all columns
+	}
 	return func() {
 		all := make([]row.Value, len(evals))
 		for i, eval := range evals {
