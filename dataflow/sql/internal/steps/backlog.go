@@ -3,6 +3,7 @@ package steps
 import (
 	"encoding/binary"
 	"slices"
+	"unsafe"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
@@ -56,7 +57,7 @@ func (l *backlog) store(group int, chunk []byte) {
 		l.serial += stride
 		key := state.LowestHash(group, uint64(len(l.open))) | uint64(l.serial)
 		if l.chunks.Get(key, key) == nil {
-			l.chunks.Put(key, key, new(string(chunk)))
+			l.chunks.Put(key, key, new(text(chunk))) // the table copies it
 			return
 		}
 	}
@@ -72,7 +73,8 @@ func (l *backlog) drain(group int, pool operator.Shape, apply func(port int, b *
 	})
 	slices.Sort(keys)
 	for _, key := range keys {
-		chunk := []byte(*l.chunks.Get(key, key))
+		stored := *l.chunks.Get(key, key)
+		chunk := unsafe.Slice(unsafe.StringData(stored), len(stored)) // is only read, and outlives its entry
 		l.chunks.Delete(key, key)
 		for len(chunk) > 0 {
 			port, b := int(chunk[0]), pool.New().(*keyedBatch)

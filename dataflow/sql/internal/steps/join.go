@@ -85,6 +85,7 @@ func (d *Join) Add(left Keyed, name string, right Keyed, opts ...dataflow.Option
 	return dataflow.Connect(left, name, right, func() *join {
 		j := &join{Join: d, padding: d.nulls()}
 		for i, name := range []string{"left", "right"} {
+			j.sides[i].facesOuter = d.isOuter(1 - i)
 			switch {
 			case d.Appends[i] && d.Kind != rel.Mark && (d.Cond == nil || !d.isOuter(i)):
 				j.sides[i].list = new(dataflow.NewList[row.Row](name, query(d.Query)))
@@ -121,9 +122,11 @@ type side struct {
 	list *dataflow.List[row.Row]
 	bag  *bag
 	tree *tree // its notes are the Matches
+
+	facesOuter bool // the other side is outer
 }
 
-// add adds a row, and returns the weight that the side has had.
+// add adds a row. If the other side is outer, it returns the weight that the side has had.
 func (s side) add(c *context, e entry) (before int64) {
 	if s.tree != nil {
 		return s.tree.put(c, cell{string(e.Row), e.Weight, e.Matches}).ofTree
@@ -131,7 +134,9 @@ func (s side) add(c *context, e entry) (before int64) {
 	if s.bag != nil {
 		return s.bag.add(c, e)
 	}
-	before = int64(must(s.list.Len(c)))
+	if s.facesOuter {
+		before = int64(must(s.list.Len(c)))
+	}
 	check(s.list.Append(c, own(e.Row)))
 	return before
 }
@@ -179,7 +184,7 @@ func (j *join) ProcessRight(c *context, in Change) error {
 
 func (j *join) change(c *context, this int, in Change) {
 	e, other := entry{Row: in.Row, Weight: in.Weight}, 1-this
-	if hasFailedKey(c) {
+	if !j.Appends[this] && hasFailedKey(c) {
 		j.sides[this].add(c, e) // for a fill
 		j.unknown(c, this, e)
 		return

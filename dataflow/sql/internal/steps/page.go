@@ -3,6 +3,7 @@ package steps
 import (
 	"encoding/binary"
 	"slices"
+	"strings"
 )
 
 // A page is a node of a [tree]. It is a stored format: a byte with its height above the leaves, and then cells in the
@@ -30,18 +31,31 @@ func (p page) isEmpty() bool { return len(p) <= firstCell }
 
 // key returns the key of the cell at an offset, and the offset of its weight. The key shares the page's memory.
 func (p page) key(at int) (key string, end int) {
-	n, width := binary.Uvarint(p[at:])
-	end = at + width + int(n)
-	return text(p[at+width : end]), end
+	n, at := p.uvarint(at)
+	end = at + int(n)
+	return text(p[at:end]), end
 }
 
 // cell returns the cell at an offset, and the offset of the next.
 func (p page) cell(at int) (x cell, end int) {
 	key, at := p.key(at)
-	weight, n := binary.Varint(p[at:])
-	note, m := binary.Varint(p[at+n:])
-	return cell{key, weight, note}, at + n + m
+	weight, at := p.uvarint(at)
+	note, at := p.uvarint(at)
+	return cell{key, unzigzag(weight), unzigzag(note)}, at
 }
+
+// uvarint returns the number at an offset, and the offset behind it. Unlike [binary.Uvarint], it is inlined.
+func (p page) uvarint(at int) (n uint64, end int) {
+	for shift := 0; ; shift += 7 {
+		n |= uint64(p[at]&0x7f) << (shift & 63)
+		if at++; p[at-1] < 0x80 {
+			return n, at
+		}
+	}
+}
+
+// unzigzag converts the uvarint reading of a varint to its signed value.
+func unzigzag(n uint64) int64 { return int64(n>>1) ^ -int64(n&1) }
 
 // skip returns the offset behind a varint.
 func (p page) skip(at int) int {
@@ -56,9 +70,10 @@ func (p page) skip(at int) int {
 func (p page) find(key string) (at int) {
 	previous := firstCell
 	for at = firstCell; at < len(p); {
-		k, end := p.key(at)
-		if k >= key && (at > firstCell || p.isLeaf()) {
-			if k == key {
+		n, start := p.uvarint(at)
+		end := start + int(n)
+		if order := strings.Compare(text(p[start:end]), key); order >= 0 && (at > firstCell || p.isLeaf()) {
+			if order == 0 {
 				return at
 			}
 			break

@@ -32,7 +32,11 @@ func newTree(name string, opts ...dataflow.StateOption) *tree {
 	}
 }
 
-func (t *tree) root(c dataflow.Scope) root { return must(t.roots.Get(c)) }
+func (t *tree) root(c dataflow.Scope) (r root) {
+	r, _, err := t.roots.Lookup(c) // Get and must would each copy it again
+	check(err)
+	return r
+}
 
 // emptyLeaf has no room, so it never changes.
 var emptyLeaf = page{0}

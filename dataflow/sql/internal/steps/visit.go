@@ -230,12 +230,10 @@ func (o *visiting) Barrier(out operator.Outbox) error {
 	return err
 }
 
-// keysOf returns the keys that a key group has in a state, or in all for "".
+// keysOf returns the keys that a key group has in a state, or in all for "". They share the memory of the state, which
+// never overwrites a string.
 func (o *visiting) keysOf(group int, name string) (keys []row.Row, err error) {
-	var b row.Builder
-	err = o.RangeKeys(group, name, func(key unsafe.Pointer) {
-		keys = append(keys, b.End(append(b.Begin(), *(*row.Row)(key)...)))
-	})
+	err = o.RangeKeys(group, name, func(key unsafe.Pointer) { keys = append(keys, *(*row.Row)(key)) })
 	return keys, err
 }
 
