@@ -100,14 +100,18 @@ func (f *Flow) top(n *rel.Node, in stream) stream {
 	columns := in.needed(n.Needed)
 	query := fmt.Sprintf("%s from %d to %d", n.Rank, n.Offset+1, n.Limit) +
 		in.list("with", columns) + in.list("by", n.Exprs) + in.order(n.Order) + in.mode() + closer.String()
-	if f.packs(in) {
-		query += packed
-	}
-	s := f.step(n.At, "top", query, in)
 	d := &steps.Top{
-		Query: s.query, Order: n.Order, Rank: n.Rank, Offset: n.Offset, Limit: n.Limit,
+		Order: n.Order, Rank: n.Rank, Offset: n.Offset, Limit: n.Limit,
 		ShowsRank: showsRank, Appends: !in.updates, IsPacked: f.packs(in), Closing: closer.closing(),
 	}
+	add := d.Add
+	if d.IsPacked {
+		query += packed
+	} else if f.catalog.Planner >= 3 && d.NeedsOnlyBest() {
+		query, add = query+" in place", d.AddBest
+	}
+	s := f.step(n.At, "top", query, in)
+	d.Query = s.query
 	option := s.timed()
 	if closer == nil {
 		option = s.stores(true)
@@ -120,9 +124,15 @@ func (f *Flow) top(n *rel.Node, in stream) stream {
 	if len(n.Exprs) == 0 {
 		s.grows = ""
 	}
-	values := append(rel.Sorted(n.Order), columns...)
+	if f.catalog.Planner >= 3 && d.Appends { // AdmitSorted clears the order of a flawed row, but not its columns
+		d.OrderColumns = indexesOf(rel.Sorted(n.Order), columns)
+	}
+	values := columns
+	if d.OrderColumns == nil {
+		values = append(rel.Sorted(n.Order), columns...)
+	}
 	rows := s.admitting(steps.AdmitSorted(n.Exprs, values, len(n.Order))).keyed(in, "in", n.Exprs, values)
-	out := s.output(d.Add(rows, s.name, option))
+	out := s.output(add(rows, s.name, option))
 	out.pass(in, columns)
 	if showsRank {
 		out.add(n.New[0], n.Rank+"()")
@@ -131,4 +141,16 @@ func (f *Flow) top(n *rel.Node, in stream) stream {
 		closer.apply(&out, c, in, c)
 	}
 	return out
+}
+
+// indexesOf returns the index of each expression among some columns, or nil if one is missing.
+func indexesOf(all, columns []*expr.Expr) (indexes []int) {
+	for _, e := range all {
+		i := slices.IndexFunc(columns, e.Equal)
+		if i < 0 {
+			return nil
+		}
+		indexes = append(indexes, i)
+	}
+	return indexes
 }

@@ -11,11 +11,13 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 )
 
-// A Top describes the step that ranks. Its input begins with the values of the order. Its rows have the rest, and the
-// rank if ShowsRank is set. Rows that the order does not tell apart are in the order of their encodings.
+// A Top describes the step that ranks. It emits rows of its input, with the rank if ShowsRank is set. Rows that the
+// order does not tell apart are in the order of their encodings.
 type Top struct {
-	Query              string
-	Order              []rel.Sort
+	Query string
+	Order []rel.Sort
+	// OrderColumns has the indexes of the order's values in a row. If it is nil, they come before each row.
+	OrderColumns       []int
 	Rank               string
 	Offset, Limit      int64
 	ShowsRank, Appends bool
@@ -30,7 +32,7 @@ func (d *Top) takesFirst() bool { return d.Appends && len(d.Order) == 0 && d.Ran
 func (d *Top) Add(in Keyed, name string, opts ...dataflow.Option) Stream {
 	return dataflow.Process(in, name, func() *top {
 		t := &top{
-			Top: d, values: make([]row.Value, len(d.Order)),
+			Top: d, sorter: d.newSorter(),
 			best: dataflow.NewValue[ranking]("best", query(d.Query)), fresh: dataflow.NewList[item]("fresh"),
 		}
 		if !d.Appends {
@@ -40,15 +42,53 @@ func (d *Top) Add(in Keyed, name string, opts ...dataflow.Option) Stream {
 	}, visited(opts)...)
 }
 
+// A sorter computes the sort keys for a [Top].
+type sorter struct {
+	order   []rel.Sort
+	columns []int
+	isOrder []bool // by column, up to the last of these
+	offsets []int
+	values  []row.Value
+	key     []byte
+}
+
+func (d *Top) newSorter() sorter {
+	s := sorter{order: d.Order, columns: d.OrderColumns, values: make([]row.Value, len(d.Order))}
+	if s.columns != nil {
+		width := slices.Max(s.columns) + 1
+		s.isOrder, s.offsets, s.values = make([]bool, width), make([]int, width+1), make([]row.Value, width)
+		for _, i := range s.columns {
+			s.isOrder[i] = true
+		}
+	}
+	return s
+}
+
+// split returns the sort key and the row of an input. The key is valid until the next call.
+func (s *sorter) split(in row.Row) (key string, r row.Row) {
+	if s.columns == nil {
+		r = in.Decode(s.values)
+		s.key = appendOrder(s.key[:0], s.order, s.values)
+		return text(s.key), r
+	}
+	in.Locate(s.offsets, s.isOrder, s.values)
+	b := s.key[:0]
+	for i, o := range s.order {
+		b = row.AppendOrder(b, s.values[s.columns[i]], o.Descending, o.NullsFirst)
+	}
+	s.key = b
+	return text(b), in
+}
+
 type top struct {
 	*Top
 	visitor
+	sorter
 	best dataflow.Value[ranking] // at the last barrier
 	// fresh has the rows since then that may belong to the best. If rows update, it only marks the key as changed.
 	fresh dataflow.List[item]
 	all   ordered // zero if rows only append
 
-	values   []row.Value
 	buf      []byte
 	old, now []item
 	rows     row.Builder
@@ -68,8 +108,15 @@ type item struct {
 	Weight int64
 }
 
-// doubt returns the doubt of the row, or NULL. A row in doubt ends its ranking, and stands for all rows from it on.
-func (it item) doubt() row.Value { return doubtOf(row.Row(it.Key[it.Cut:])) }
+func (it item) row() row.Row { return row.Row(it.Key[it.Cut:]) }
+
+// doubt returns the doubt of a row, or NULL. A row in doubt ends its ranking, and stands for all rows from it on.
+func (d *Top) doubt(r row.Row) row.Value {
+	if d.Appends { // only rows that update can be flawed
+		return row.Value{}
+	}
+	return doubtOf(r)
+}
 
 func (r ranking) appendItems(to []item) []item {
 	for rest := r.Items; rest != ""; {
@@ -95,16 +142,14 @@ func (t *top) Process(c *context, in Change) error {
 	if t.takesFirst() && (best.Last != "" || int64(must(t.fresh.Len(c))) >= t.Limit) {
 		return nil
 	}
-	rest := in.Row.Decode(t.values)
-	t.buf = appendOrder(t.buf[:0], t.Order, t.values)
-	cut, matters := len(t.buf), best.Last == "" || text(t.buf) <= best.Last
-	if isFailed(doubtOf(rest)) { // it goes first
-		t.buf = append(t.buf[:0], make([]byte, len(t.Order)+len(rest))...)
-		cut, matters = len(t.buf), true
+	key, rest := t.split(in.Row)
+	matters := best.Last == "" || key <= best.Last
+	if isFailed(t.doubt(rest)) { // it goes first
+		key, matters = string(make([]byte, len(t.Order)+len(rest))), true
 	}
-	t.buf = append(t.buf, rest...)
 	if !t.Appends {
-		t.all.add(c, text(t.buf), placed{in.Weight, cut})
+		t.buf = append(append(t.buf[:0], key...), rest...)
+		t.all.add(c, text(t.buf), placed{in.Weight, len(key)})
 	}
 	if !matters {
 		return nil
@@ -118,7 +163,7 @@ func (t *top) Process(c *context, in Change) error {
 	} else if !t.Appends {
 		return nil
 	}
-	check(t.fresh.Append(c, item{string(t.buf), cut, 1}))
+	check(t.fresh.Append(c, item{key + string(rest), len(key), 1}))
 	// Ties can keep any number of rows, so they are sorted only when that number is a power of two.
 	if waiting++; waiting/4 >= t.Limit && waiting&(waiting-1) == 0 && t.Limit > 0 {
 		return t.thin(c, best)
@@ -170,7 +215,7 @@ func (t *top) rank(c *context, best ranking) (isFull bool) {
 		if rank > t.Limit {
 			return false
 		}
-		if isFailed(it.doubt()) {
+		if isFailed(t.doubt(it.row())) {
 			t.now, r.rank = append(t.now, item{it.Key, it.Cut, 1}), t.Limit
 			return false
 		}
@@ -217,16 +262,16 @@ func (t *top) settle(c *context, best ranking) error {
 	if len(t.now) == 0 {
 		return t.best.Clear(c)
 	}
-	b := t.rows.Begin()
+	b := t.buf[:0] // state copies it
 	for _, it := range t.now {
 		b = row.Append(b, row.Value{Kind: row.Bytea, S: it.Key})
 		b = row.Append(row.Append(b, row.IntOf(int64(it.Cut))), row.IntOf(it.Weight))
 	}
-	best = ranking{Items: t.rows.End(b)}
+	t.buf, best = b, ranking{Items: row.Row(text(b))}
 	if last := t.now[len(t.now)-1]; isFull && t.takesFirst() {
 		best.Last = "full"
 	} else if isFull {
-		best.Last = strings.Clone(last.Key[:last.Cut])
+		best.Last = last.Key[:last.Cut]
 	}
 	return t.best.Set(c, best)
 }
@@ -236,7 +281,7 @@ type run struct{ rank, count int64 }
 
 func (t *top) runOf(r *ranker, it item) run {
 	x := run{r.next(t.Rank, it), it.Weight}
-	if isFailed(it.doubt()) {
+	if isFailed(t.doubt(it.row())) {
 		return run{count: 1}
 	}
 	if hidden := t.Offset - x.rank + 1; hidden > 0 && t.Rank == "row_number" {
@@ -272,9 +317,9 @@ func (t *top) emit(c *context, old, now []item, at time.Time) {
 
 func (t *top) emitRun(c *context, it item, x run, weight int64, at time.Time) {
 	for range x.count {
-		b := append(t.rows.Begin(), it.Key[it.Cut:]...)
+		b := append(t.rows.Begin(), it.row()...)
 		if t.ShowsRank {
-			b = row.Append(b, cmp.Or(it.doubt(), row.IntOf(x.rank)))
+			b = row.Append(b, cmp.Or(t.doubt(it.row()), row.IntOf(x.rank)))
 		}
 		c.EmitAt(Change{t.rows.End(b), weight}, at)
 		if t.Rank == "row_number" {
