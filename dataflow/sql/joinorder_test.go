@@ -239,3 +239,17 @@ func TestDefaultPlanner(t *testing.T) {
 	_, err := newWorld(t).flow(salesSchema + "SELECT * FROM click").WithPlanner(4).Build(&struct{}{})
 	wantError(t, err, "planner 4", "SET planner = 3")
 }
+
+// Ordering takes cubic time, so a longer chain than it takes must still be planned.
+func TestLongChainOfJoins(t *testing.T) {
+	t.Parallel()
+	for _, join := range []string{"JOIN", "LEFT JOIN"} {
+		query := "SELECT x300.a FROM t1 x0"
+		for i := range 300 {
+			query += fmt.Sprintf(" %s t1 x%d ON x%[2]d.id = x%d.a", join, i+1, i)
+		}
+		if got := strings.Count(shapeOfScript(t, thirdPlanner+drawnSchema+sinkOf("q", query)), "join("); got != 300 {
+			t.Errorf("%s: the plan has %d joins", join, got)
+		}
+	}
+}

@@ -18,6 +18,9 @@ type factor struct {
 	node    *Node
 	columns Columns
 	on      []*expr.Expr // the conditions of its left join; nil if the factor is required
+	// hasJoins says that the factor is left joined, and a product itself. That is ordered later, together with the
+	// dimensions that it has gained.
+	hasJoins bool
 }
 
 func (f *factor) isRequired() bool { return f.on == nil }
@@ -47,7 +50,9 @@ func (o *optimizer) productOf(n *Node, above []*expr.Expr) (p product) {
 		p.cond = append(p.cond, n.Cond...)
 	case isMovable(n):
 		p = o.productOf(n.In[0], above)
-		p.factors = append(p.factors, newFactor(n.In[1], n.Cond))
+		right := newFactor(n.In[1], n.Cond)
+		right.hasJoins = len(o.productOf(n.In[1], nil).factors) > 1
+		p.factors = append(p.factors, right)
 	}
 	if len(p.factors) < 2 {
 		return product{factors: []*factor{newFactor(n, nil)}}

@@ -19,22 +19,34 @@ import (
 //
 // Ties are broken by the names of tables. The written order decides only between two uses of one table.
 
+// maxOrdered limits the factors that are ordered together, which takes cubic time.
+const maxOrdered = 64
+
 // orderJoins is push for an inner or a left join, or a product. It returns nil if their order cannot be changed freely.
 func (o *optimizer) orderJoins(n *Node, outer []*expr.Expr) *Node {
-	if o.Version < 3 || o.ordered[n] || o.keys.mayFail(n, outer) {
+	if o.Version < 3 || o.ordered[n] || countJoins(n) >= maxOrdered || o.keys.mayFail(n, outer) {
 		return nil
 	}
 	p := o.productOf(n, outer)
-	if len(p.factors) < 2 {
+	if len(p.factors) < 2 || len(p.factors) > maxOrdered {
 		return nil
 	}
 	g := newJoinGraph(p.factors, append(p.cond, outer...))
 	for len(g.parts) > 1 {
-		a, b := g.next()
-		joined := g.join(a, b)
-		o.ordered[joined.node] = joined.isRequired() // the others are ordered with the joins in their inputs
+		joined := g.join(g.next())
+		o.ordered[joined.node] = !joined.hasJoins
 	}
 	return o.pushJoin(g.parts[0].node, g.cond)
+}
+
+// countJoins returns the number of joins on the path to the first table of a tree.
+func countJoins(n *Node) (count int) {
+	for ; n.Kind == Join || n.Kind == Filter; n = n.In[0] {
+		if n.Kind == Join {
+			count++
+		}
+	}
+	return count
 }
 
 // A link says how one part of a join graph can be joined with another. The better ones come first.
@@ -240,7 +252,9 @@ func (g *joinGraph) join(a, b *joinPart) *joinPart {
 	if !b.isRequired() {
 		n.Join, n.Cond = Left, b.on
 	}
-	joined := &joinPart{factor: &factor{n, maps.Clone(a.columns), a.on}, name: a.name, filters: a.filters + b.filters}
+	joined := &joinPart{
+		factor: &factor{n, maps.Clone(a.columns), a.on, a.hasJoins}, name: a.name, filters: a.filters + b.filters,
+	}
 	maps.Copy(joined.columns, b.columns)
 
 	first := min(slices.Index(g.parts, a), slices.Index(g.parts, b))
