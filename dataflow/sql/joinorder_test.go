@@ -12,8 +12,6 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/long"
 )
 
-const thirdPlanner = "SET planner = 3;"
-
 const salesSchema = `
 CREATE TABLE region (r int PRIMARY KEY, r_name text) WITH (connector = 'mem');
 CREATE TABLE nation (n int PRIMARY KEY, n_r int, n_name text) WITH (connector = 'mem');
@@ -188,6 +186,7 @@ func TestAdviceOfNewerPlanner(t *testing.T) {
 		{secondPlanner, strings.ReplaceAll(outwards, "JOIN", "LEFT JOIN"), "fewer rows"},
 		{secondPlanner, "line JOIN orders ON o = l_o JOIN part ON p = l_p WHERE p_type = 'A'", "fewer rows"},
 		{"", "line JOIN orders ON o = l_o", "it would store the rows of q more compactly."},
+		{secondPlanner, "click ORDER BY k_o LIMIT 1", "it would keep the best rows of q in place."},
 		{thirdPlanner, outwards, ""},
 		{secondPlanner, "customer JOIN orders ON c = o_c JOIN line ON o = l_o", ""},
 		{secondPlanner, "line JOIN part ON p = l_p JOIN orders ON o = l_o", ""},

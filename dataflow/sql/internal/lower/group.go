@@ -105,10 +105,13 @@ func (f *Flow) top(n *rel.Node, in stream) stream {
 		ShowsRank: showsRank, Appends: !in.updates, IsPacked: f.packs(in), Closing: closer.closing(),
 	}
 	add := d.Add
-	if d.IsPacked {
+	switch {
+	case d.IsPacked:
 		query += packed
-	} else if f.catalog.Planner >= 3 && d.NeedsOnlyBest() {
+	case d.NeedsOnlyBest() && f.catalog.Planner.Version >= 3:
 		query, add = query+" in place", d.AddBest
+	case d.NeedsOnlyBest():
+		f.savings.add(bestInPlace, f.owner)
 	}
 	s := f.step(n.At, "top", query, in)
 	d.Query = s.query
@@ -124,7 +127,7 @@ func (f *Flow) top(n *rel.Node, in stream) stream {
 	if len(n.Exprs) == 0 {
 		s.grows = ""
 	}
-	if f.catalog.Planner >= 3 && d.Appends { // AdmitSorted clears the order of a flawed row, but not its columns
+	if f.catalog.Planner.Version >= 3 && d.Appends { // AdmitSorted clears the order of a flawed row, but not its columns
 		d.OrderColumns = indexesOf(rel.Sorted(n.Order), columns)
 	}
 	values := columns
