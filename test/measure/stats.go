@@ -64,3 +64,19 @@ func Each[R any](results []R, metric func(R) float64) (v []float64) {
 	}
 	return v
 }
+
+// GeometricMeans returns a mean for each round, of the rows that have values.
+func GeometricMeans[Row any](rows []Row, values func(Row) []float64) (means []float64) {
+	for round := 0; ; round++ {
+		product, n := 1.0, 0.0
+		for _, r := range rows {
+			if v := values(r); round < len(v) {
+				product, n = product*v[round], n+1
+			}
+		}
+		if n == 0 {
+			return means
+		}
+		means = append(means, math.Pow(product, 1/n))
+	}
+}

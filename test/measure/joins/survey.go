@@ -113,5 +113,5 @@ func (s *survey) run(ctx context.Context, path string, rows script.Bag) (script.
 	if err != nil {
 		return cost, err
 	}
-	return cost, rows.AddFiles(s.out())
+	return cost, script.ReadRows(s.out(), rows.Add)
 }

@@ -27,8 +27,8 @@ func (b Bag) Add(values []string, weight int) {
 	b[strings.Join(values, ", ")] += weight
 }
 
-// AddFiles adds the lines of JSON in a directory. They may have a weight.
-func (b Bag) AddFiles(dir string) error {
+// ReadRows calls add for each line of JSON in a directory. The lines may have a weight.
+func ReadRows(dir string, add func(values []string, weight int)) error {
 	paths, err := filepath.Glob(filepath.Join(dir, "*.jsonl"))
 	for _, path := range paths {
 		text, errOfFile := os.ReadFile(path)
@@ -44,7 +44,7 @@ func (b Bag) AddFiles(dir string) error {
 					values = append(values, v.String())
 				}
 			})
-			b.Add(values, weight)
+			add(values, weight)
 		}
 		err = errors.Join(err, errOfFile, lines.Error())
 	}

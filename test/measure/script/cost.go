@@ -50,17 +50,40 @@ func Run(ctx context.Context, dir, program string, args ...string) (Cost, error)
 	return Measure(exec.CommandContext(ctx, program, append(args, "-state", state, "-interval", "1s", "-quiet")...))
 }
 
-// Measure runs a command and returns its cost. An error includes the standard error of the command.
+// Measure runs a command and returns its cost.
 func Measure(cmd *exec.Cmd) (Cost, error) {
+	p, err := Start(cmd)
+	if err != nil {
+		return Cost{}, err
+	}
+	return p.Wait()
+}
+
+// A Process is a command that is being measured.
+type Process struct {
+	cmd *exec.Cmd
+	log strings.Builder
+}
+
+// Start starts a command. The caller must call [Process.Wait].
+func Start(cmd *exec.Cmd) (*Process, error) {
 	// On Linux, the peak of a process begins at that of its parent, so lower ours as far as possible.
 	debug.FreeOSMemory()
 	_ = os.WriteFile("/proc/self/clear_refs", []byte("5"), 0)
 
-	var log strings.Builder
-	cmd.Stderr = &log
-	if err := cmd.Run(); err != nil {
-		return Cost{}, fmt.Errorf("%v: %w\n%s", cmd, err, &log)
-	}
-	p := cmd.ProcessState
-	return Cost{(p.UserTime() + p.SystemTime()).Seconds(), float64(platform.Peak(p)) / (1 << 20)}, nil
+	p := &Process{cmd: cmd}
+	cmd.Stderr = &p.log
+	return p, cmd.Start()
 }
+
+// Wait waits for the end of the process, and returns its cost. An error includes its log.
+func (p *Process) Wait() (Cost, error) {
+	if err := p.cmd.Wait(); err != nil {
+		return Cost{}, fmt.Errorf("%v: %w\n%s", p.cmd, err, p.Log())
+	}
+	ended := p.cmd.ProcessState
+	return Cost{(ended.UserTime() + ended.SystemTime()).Seconds(), float64(platform.Peak(ended)) / (1 << 20)}, nil
+}
+
+// Log returns the standard error of a process that has ended.
+func (p *Process) Log() string { return p.log.String() }

@@ -43,5 +43,5 @@ func (q Query) Into(sink string) string {
 // Discard is the sink that drops all rows.
 const Discard = "'discard'"
 
-// File returns the sink that writes a file for [Bag.AddFiles]. The path must end with .jsonl.
+// File returns the sink that writes a file for [ReadRows]. The path must end with .jsonl.
 func File(path string) string { return "'file', changes = 'weights', path = " + Quote(path) }

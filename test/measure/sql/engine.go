@@ -26,11 +26,11 @@ func runFlow(ctx context.Context, t trial, rows script.Bag) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return runProcess(ctx, t, rows, self, "run", "-query", t.name, "-in", t.in, "-extension", t.format, "-out", t.out)
+	return runProcess(ctx, t, rows, self, "run", "-query", t.Name, "-in", t.in, "-extension", t.format, "-out", t.out)
 }
 
 func (s *survey) runSQL(ctx context.Context, t trial, rows script.Bag) (float64, error) {
-	path := filepath.Join(t.in, t.name+"-"+t.format+".sql")
+	path := filepath.Join(t.in, t.Name+"-"+t.format+".sql")
 	if err := os.WriteFile(path, []byte(t.script()), 0o666); err != nil {
 		return 0, err
 	}
@@ -41,7 +41,7 @@ func runProcess(ctx context.Context, t trial, rows script.Bag, program string, a
 	defer os.RemoveAll(t.out)
 	cost, err := script.Run(ctx, t.in, program, args...)
 	if err == nil && t.out != "" {
-		err = rows.AddFiles(t.out)
+		err = script.ReadRows(t.out, rows.Add)
 	}
 	return cost.CPU, err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/file"
 	"github.com/flyball-stream/flyball/examples/nexmark/event"
 	"github.com/flyball-stream/flyball/examples/nexmark/query"
+	"github.com/flyball-stream/flyball/test/measure/script"
 )
 
 // params are a trial as flags.
@@ -16,14 +17,14 @@ type params struct{ Query, In, Extension, Out string }
 // flow runs a query of examples/nexmark on the files of a trial.
 var flow = dataflow.Define("nexmark", dataflow.ExactlyOnce, func(g *dataflow.Graph, p params) {
 	q, errOfFlow := query.Find(p.Query)
-	s, errOfSQL := findStatement(p.Query)
+	s, errOfSQL := queries.Find(p.Query)
 	if err := errors.Join(errOfFlow, errOfSQL); err != nil {
 		g.Fail("query", err)
 		return
 	}
 	var all []query.Events
-	for _, from := range s.tables() {
-		all = append(all, from.read(g, trial{s, p.In, p.Extension, p.Out}, from))
+	for _, from := range s.Tables() {
+		all = append(all, readers[from.Name](g, trial{s, p.In, p.Extension, p.Out}, from))
 	}
 	if len(all) > 1 {
 		all[0] = dataflow.Union(all[0], "events", all[1:]...)
@@ -31,8 +32,17 @@ var flow = dataflow.Define("nexmark", dataflow.ExactlyOnce, func(g *dataflow.Gra
 	q.Add(all[0], query.Defaults(), query.Output{Dir: p.Out, Final: p.Out != ""})
 })
 
-func reader[T any](convert func(T) event.Event, at func(T) time.Time) func(*dataflow.Graph, trial, table) query.Events {
-	return func(g *dataflow.Graph, t trial, from table) query.Events {
+// A reader adds the steps that read a table.
+type reader func(*dataflow.Graph, trial, script.Table) query.Events
+
+var readers = map[string]reader{
+	"people":   readerOf(person.event, person.at),
+	"auctions": readerOf(auction.event, auction.at),
+	"bids":     readerOf(bid.event, bid.at),
+}
+
+func readerOf[T any](convert func(T) event.Event, at func(T) time.Time) reader {
+	return func(g *dataflow.Graph, t trial, from script.Table) query.Events {
 		read := file.ReadJSON[T]
 		if t.format == "csv" {
 			read = file.ReadCSV[T]
@@ -41,7 +51,7 @@ func reader[T any](convert func(T) event.Event, at func(T) time.Time) func(*data
 		if t.isTimed() {
 			opts = append(opts, dataflow.EventTime(at, 4*time.Second))
 		}
-		return dataflow.Map(read(g, "read-"+from.name, t.path(from), opts...), "convert-"+from.name, convert)
+		return dataflow.Map(read(g, "read-"+from.Name, t.path(from), opts...), "convert-"+from.Name, convert)
 	}
 }
 

@@ -66,6 +66,6 @@ func parseFlags() (s *survey, err error) {
 	if slices.ContainsFunc(s.formats, func(f string) bool { return f != "csv" && f != "json" }) {
 		return nil, errors.New("-format: want csv, json or csv,json")
 	}
-	s.queries, err = measure.Choose("query", *names, statements(), findStatement)
+	s.queries, err = measure.Choose("query", *names, queries, queries.Find)
 	return s, err
 }

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/flyball-stream/flyball/test/measure"
 	"github.com/flyball-stream/flyball/test/measure/jvm"
@@ -15,7 +15,7 @@ import (
 
 type survey struct {
 	script.Bench
-	queries         []statement
+	queries         []script.Query
 	formats         []string
 	events, checked int64
 	rounds, warm    int
@@ -40,14 +40,15 @@ type result struct {
 // run prints a table for each format. It leaves out the queries that fail, and returns their errors.
 func (s *survey) run(ctx context.Context) (failed error) {
 	short := filepath.Join(s.Dir, "check")
-	if err := errors.Join(writeInput(s.Dir, s.formats, s.events), writeInput(short, s.formats, s.checked)); err != nil {
+	err := errors.Join(script.WriteNexmark(s.Dir, s.formats, s.events), script.WriteNexmark(short, s.formats, s.checked))
+	if err != nil {
 		return err
 	}
 	for _, format := range s.formats {
 		var results []result
 		for _, q := range s.queries {
-			r, engines := result{query: q.name}, s.engines
-			if !q.onFlink || format != "json" {
+			r, engines := result{query: q.Name}, s.engines
+			if !slices.Contains(q.Notes, "flink") || format != "json" {
 				engines = engines[:inFlink]
 			}
 			err := checkRows(ctx, engines, trial{q, short, format, filepath.Join(short, "rows")})
@@ -57,10 +58,10 @@ func (s *survey) run(ctx context.Context) (failed error) {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			} else if err != nil {
-				failed = errors.Join(failed, fmt.Errorf("%s from %s: %w", q.name, format, err))
+				failed = errors.Join(failed, fmt.Errorf("%s from %s: %w", q.Name, format, err))
 				continue
 			}
-			fmt.Fprintf(os.Stderr, "%s from %s: %.2f\n", q.name, format, r.seconds[:len(engines)])
+			fmt.Fprintf(os.Stderr, "%s from %s: %.2f\n", q.Name, format, r.seconds[:len(engines)])
 			results = append(results, r)
 		}
 		fmt.Printf("CPU seconds for %d events from %s, in %d rounds:\n\n", s.events, format, s.rounds)
@@ -114,7 +115,7 @@ func report(results []result) {
 	}
 	last := "| geometric mean | |"
 	for i, name := range []string{inGo: "Go", inFlink: "Flink"} {
-		if means := geometricMeans(results, ratios(i)); i != inSQL && means != nil {
+		if means := measure.GeometricMeans(results, ratios(i)); i != inSQL && means != nil {
 			sides := func(r result) (runs, rival []float64) { return r.seconds[inSQL], r.seconds[i] }
 			columns = append(columns, measure.Show(name, seconds(i), 1, 2), measure.ShowRatio("SQL / "+name, sides, 2))
 			last += " | " + measure.SpreadOf(means).Cell(1, 2) + " |"
@@ -122,20 +123,4 @@ func report(results []result) {
 	}
 	measure.Table(os.Stdout, columns, results)
 	fmt.Print(last, "\n\n")
-}
-
-// geometricMeans returns a mean for each round, of the results that have values.
-func geometricMeans(results []result, values func(result) []float64) (means []float64) {
-	for round := 0; ; round++ {
-		product, n := 1.0, 0.0
-		for _, r := range results {
-			if v := values(r); round < len(v) {
-				product, n = product*v[round], n+1
-			}
-		}
-		if n == 0 {
-			return means
-		}
-		means = append(means, math.Pow(product, 1/n))
-	}
 }

@@ -1,4 +1,4 @@
-package main
+package script
 
 import (
 	"bufio"
@@ -6,41 +6,52 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"reflect"
 	"strings"
 
-	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/examples/nexmark/event"
 	"github.com/flyball-stream/flyball/examples/nexmark/generate"
-	"github.com/flyball-stream/flyball/examples/nexmark/query"
 )
 
-// A table is the file of one kind of event.
-type table struct {
+// A Table has the events of one kind.
+type Table struct {
 	kind          event.Kind
-	name, columns string
+	Name, Columns string
 	record        func(*event.Event) any
-	read          func(*dataflow.Graph, trial, table) query.Events
 }
 
-var tables = []table{{
+var tables = []Table{{
 	event.PersonKind, "people",
 	"id bigint, name text, email_address text, credit_card text, city text, state text, " +
 		"date_time timestamptz, extra text",
-	func(e *event.Event) any { return e.Person }, reader(person.event, person.at),
+	func(e *event.Event) any { return e.Person },
 }, {
 	event.AuctionKind, "auctions",
 	"id bigint, item_name text, description text, initial_bid bigint, reserve bigint, date_time timestamptz, " +
 		"expires timestamptz, seller bigint, category bigint, extra text",
-	func(e *event.Event) any { return e.Auction }, reader(auction.event, auction.at),
+	func(e *event.Event) any { return e.Auction },
 }, {
 	event.BidKind, "bids",
 	"auction bigint, bidder bigint, price bigint, channel text, url text, date_time timestamptz, extra text",
-	func(e *event.Event) any { return &e.Bid }, reader(bid.event, bid.at),
+	func(e *event.Event) any { return &e.Bid },
 }}
 
-// writeInput writes the first n events to the files of a directory, in some formats.
-func writeInput(dir string, formats []string, n int64) error {
+// Tables returns the tables of Nexmark that a query reads.
+func (q Query) Tables() (some []Table) {
+	for _, t := range tables {
+		if strings.Contains(q.Text, t.Name) {
+			some = append(some, t)
+		}
+	}
+	return some
+}
+
+// Path returns the file of the table in a directory. The format is its extension.
+func (t Table) Path(dir, format string) string { return filepath.Join(dir, t.Name+"."+format) }
+
+// WriteNexmark writes the first n events to the files of a directory, in some of the formats csv and json.
+func WriteNexmark(dir string, formats []string, n int64) error {
 	g, err := generate.New(generate.Config{Rate: 1000}, n)
 	if err != nil {
 		return err
@@ -53,7 +64,7 @@ func writeInput(dir string, formats []string, n int64) error {
 	err = os.MkdirAll(dir, 0o777)
 	for _, format := range formats {
 		for _, t := range tables {
-			err = errors.Join(err, t.write(trial{in: dir, format: format}, events))
+			err = errors.Join(err, t.write(dir, format, events))
 		}
 	}
 	return err
@@ -72,8 +83,8 @@ func removeBackslashes(e *event.Event) {
 	*extra = strings.ReplaceAll(*extra, `\`, "/")
 }
 
-func (t table) write(to trial, events []event.Event) error {
-	f, err := os.Create(to.path(t))
+func (t Table) write(dir, format string, events []event.Event) error {
+	f, err := os.Create(t.Path(dir, format))
 	if err != nil {
 		return err
 	}
@@ -81,9 +92,9 @@ func (t table) write(to trial, events []event.Event) error {
 	objects := json.NewEncoder(w)
 	objects.SetEscapeHTML(false)
 	encode := objects.Encode
-	if to.format == "csv" {
+	if format == "csv" {
 		encode = func(record any) error { return writeCSV(w, record) }
-		fmt.Fprintln(w, strings.NewReplacer(" bigint", "", " text", "", " timestamptz", "", " ", "").Replace(t.columns))
+		fmt.Fprintln(w, strings.NewReplacer(" bigint", "", " text", "", " timestamptz", "", " ", "").Replace(t.Columns))
 	}
 	for i := 0; i < len(events) && err == nil; i++ {
 		if events[i].Kind == t.kind {
