@@ -356,6 +356,10 @@ measure/sql: ## Compare Nexmark in SQL with Go flows and Flink SQL, in out/sql.m
 	@mkdir -p out
 	$(call program,sql) $(FLAGS) | tee out/sql.md
 
+measure/dbsp: ## Compare flyball-sql with DBSP, in out/dbsp.md (8 minutes after the first build); needs Rust
+	@mkdir -p out
+	$(call program,dbsp) $(FLAGS) | tee out/dbsp.md
+
 measure/joins: ## Compare the orders in which joins are written, and two planners of SQL, in out/joins.md (5 minutes)
 	@mkdir -p out
 	$(call program,joins) $(FLAGS) | tee out/joins.md

@@ -17,14 +17,13 @@ import (
 
 // publish writes the tables and charts of a section that is done. A quick survey writes to a copy of the page.
 func (v survey) publish(s section) error {
-	dir := "docs/background"
+	path := s.page()
 	if v.quick {
-		dir = v.path()
+		path = v.path(filepath.Base(path))
 	}
-	path := filepath.Join(dir, "results.md")
 	old, err := os.ReadFile(path)
 	if err != nil && v.quick {
-		old, err = os.ReadFile("docs/background/results.md")
+		old, err = os.ReadFile(s.page())
 	}
 	report, reportErr := os.ReadFile(v.path(s.name, cmp.Or(s.report, output)))
 	if err := cmp.Or(err, reportErr); err != nil {
@@ -44,7 +43,7 @@ func (v survey) publish(s section) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(os.WriteFile(path, []byte(page), 0o666), v.draw(s.name, dir, parts(page)))
+	return cmp.Or(os.WriteFile(path, []byte(page), 0o666), v.draw(s.name, filepath.Dir(path), parts(page)))
 }
 
 var (

@@ -93,11 +93,13 @@ func TestSplice(t *testing.T) {
 	}
 }
 
-// TestPage checks that the page has a part for each section.
+// TestPage checks that the page of each section has its part, and that for machines.
 func TestPage(t *testing.T) {
-	for _, s := range append([]section{{name: "machine"}}, sections...) {
-		if _, err := splice(read("../../../docs/background/results.md"), s.name, ""); err != nil {
-			t.Error(err)
+	for _, s := range sections {
+		for _, name := range []string{s.name, "machine"} {
+			if _, err := splice(read("../../../"+s.page()), name, ""); err != nil {
+				t.Errorf("%s: %v", s.page(), err)
+			}
 		}
 	}
 }

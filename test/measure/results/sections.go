@@ -1,8 +1,11 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
-// A section is a measurement with a part of the page.
+// A section is a measurement with a part of a page.
 type section struct {
 	name        string
 	minutes     int    // expected on two free cores
@@ -12,11 +15,20 @@ type section struct {
 	digest      func(report string) string
 }
 
+// page returns the path of the page that has the section's part.
+func (s section) page() string {
+	if slices.Contains([]string{"dbsp-more", "joins", "tiers"}, s.name) {
+		return "test/measure/results/README.md"
+	}
+	return "docs/background/results.md"
+}
+
 func target(name string) string { return "make measure NAME=" + name + " FLAGS='%s'" }
 
 const (
 	queries       = "-query q0,q5,q8,q9,q18,q19,q20"
 	quickFlink    = " -processes 1 -pairs 1 -warm 400000 -events 500000"
+	quickDBSP     = " -n 20000 -short 10000 -rounds 1"
 	quickGovernor = " -operator running -runs 1 -warm 1s -for 1s"
 	fullCompany   = " -runs 3 -warm 1s -for 4s"
 	quickCompany  = " -runs 1 -warm 500ms -for 1s"
@@ -31,6 +43,11 @@ var sections = []section{
 	{"kafka", 7, target("kafka"), "-rounds 3 -paced 15", "-rounds 1 -warm 2 -backlog 2 -paced 2", "", tables},
 	{"sql", 5, target("sql"), "-format json", "-format json -query q2 -n 30000 -rounds 1 -warm 1", "",
 		columns("query", "SQL / Go", "SQL / Flink")},
+	{"dbsp", 3, target("dbsp"), "-section large", "-section large -query q4,load" + quickDBSP, "",
+		columns("large steps", "CPU ÷ DBSP", "memory ÷ DBSP")},
+	{"dbsp-more", 5, target("dbsp"), "-section changes,parsing,small", "-section parsing,small -query q4" + quickDBSP,
+		"", tables},
+	{"joins", 5, target("joins"), "-rounds 3", "-view lefts -n 60000 -orders 2 -rounds 1", "", tables},
 	{"views", 2, target("views"), "-rounds 3", "-rounds 1 -scale 0.02", "views.md", tables},
 	{"wait", 2, target("wait"), "-orders 1000000", "-orders 10000", "", tables},
 	{"queues", 10, target("queues"), "-messages 100000", "-messages 1000 -benchtime 2x", "", queuesDigest},

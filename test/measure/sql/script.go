@@ -9,7 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/test/measure/script"
 )
 
-// queriesText has the queries. Those that Flink runs too have the note "flink".
+// queriesText has the queries. A query has the note "flink" if Flink runs it too.
 //
 //go:embed queries.sql
 var queriesText string
