@@ -162,6 +162,12 @@ func (f *filler) courseOfDerived(s *plan.Step, x, in course) course {
 		x.isEmpty, x.isFilled, x.isStale, x.breaks = true, true, true, !x.isNew
 		f.drop(s)
 	}
+	// A script names its steps by their roles, so a join of tables may have got the name of a join with a stream.
+	if s.VersionOf != "" && f.newVersion(s) != "" && f.hasReadStream(s.Name) && mayHaveEntries(f.manifest, s.Name) {
+		x.isLossy = true
+		f.lost = append(f.lost, Refusal{Step: s.Name, Err: fmt.Errorf("%s, and its state is from a stream, so it "+
+			"cannot be rebuilt", x.why)})
+	}
 	return x
 }
 

@@ -47,6 +47,13 @@ func (f *filler) lostTable(s *plan.Step) string {
 	return ""
 }
 
+// hasReadStream reports whether a step of the checkpoint has got records of a source that no table has stored.
+func (f *filler) hasReadStream(step string) bool {
+	isTable := func(step string) bool { return f.earlier[step].IsTable }
+	isSource := func(step string) bool { return !isTable(step) && len(f.earlier[step].Inputs) == 0 }
+	return !f.earlier[step].IsDerived && slices.ContainsFunc(f.earlier.before(step, isTable), isSource)
+}
+
 // sharedStream returns a step from whose records the rows of another have come, and which a new step in between gets
 // only from now on, or "".
 func (f *filler) sharedStream(added, to *plan.Step) string {

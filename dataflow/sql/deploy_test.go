@@ -54,6 +54,9 @@ func TestDeploy(t *testing.T) {
 			refusal: []string{"q/group", "sum(u.v", "min(u.v"}, want: "a|10"},
 		"table in a join with a stream": {before: keyed("q", joined+"GROUP BY k"), want: "a|770",
 			after: keyed("q", joined+"WHERE t.v > 2 GROUP BY k"), refusal: []string{"q/join", "query has changed"}},
+		"join of tables under the name of a join with a stream": {before: keyed("q", joined+"GROUP BY k"), want: "a|990",
+			after:   keyed("q", "SELECT k, sum(u.v * t.v) FROM u JOIN (t JOIN (SELECT id FROM t) x USING (id)) USING (k) GROUP BY k"),
+			refusal: []string{"q/join", "from a stream"}},
 		"before a sink of changes": {before: sinkOf("q", "SELECT max(v) FROM t"), after: sinkOf("q", "SELECT min(v) FROM t"),
 			refusal: []string{"q/net"}, want: "2"},
 	} {

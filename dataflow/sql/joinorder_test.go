@@ -142,7 +142,7 @@ func TestOrderOfJoins(t *testing.T) {
 		// The rows of a stream could not be filled into another plan.
 		"click JOIN orders ON o = k_o JOIN customer ON c = o_c": "join(join(click orders) customer)",
 	} {
-		if got := shapeOfScript(t, thirdPlanner+salesSchema+sinkOf("q", "SELECT * FROM "+from)); got != want {
+		if got := shapeOfScript(t, thirdPlanner+salesSchema+"SELECT * FROM "+from); got != want {
 			t.Errorf("%s\nhas the plan %s, want %s", from, got, want)
 		}
 	}

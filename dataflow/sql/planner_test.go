@@ -139,3 +139,44 @@ func TestLargeKeys(t *testing.T) {
 		}
 	})
 }
+
+// Under planner 3, the readers of a view come and go without a change to the queries that cannot be filled again.
+func TestReadersOfViewComeAndGo(t *testing.T) {
+	script := thirdPlanner + schema + `
+		CREATE VIEW pairs AS SELECT a.k, a.v, b.v AS w FROM t a JOIN t b USING (id);
+		CREATE VIEW totals AS SELECT k, sum(v) v FROM pairs GROUP BY k;
+		CREATE VIEW highest AS SELECT k, max(v) v, min(v) w FROM t GROUP BY k;` +
+		keyed("q", "SELECT k, sum(u.v * totals.v) FROM u JOIN totals USING (k) GROUP BY k") +
+		sinkOf("c", "SELECT k, v FROM highest")
+	w := started(t, script)
+	w.add("t", "1|a|2")
+	w.add("u", "a|1")
+	w.deploy(script + keyed("r", "SELECT k, sum(pairs.w + highest.w) FROM pairs JOIN highest USING (k) GROUP BY k"))
+	w.add("u", "a|10")
+	w.expect("r", "a|4")
+	w.deploy(script)
+	w.add("u", "a|100")
+	w.expect("q", "a|222")
+	w.expect("c", "a|2")
+}
+
+// The order of statements, and the choice between a view and a subquery, must not change the order of joins.
+func TestOrderOfJoinsFollowsFromQuery(t *testing.T) {
+	t.Parallel()
+	const (
+		latest = "SELECT * FROM (SELECT *, row_number() OVER (PARTITION BY v_c ORDER BY v) r FROM visit) x WHERE r < 2"
+		view   = thirdPlanner + salesSchema + "CREATE VIEW latest AS " + latest + ";"
+		query  = "SELECT * FROM orders JOIN latest ON v_c = o_c JOIN customer ON c = o_c JOIN line ON l_o = o"
+	)
+	other := sinkOf("p", "TABLE latest")
+	want := shapeOfScript(t, view+sinkOf("q", query))
+	for _, script := range []string{
+		view + other + sinkOf("q", query),
+		thirdPlanner + salesSchema + sinkOf("q", "WITH latest AS ("+latest+") "+query),
+		thirdPlanner + salesSchema + sinkOf("q", strings.Replace(query, "latest", "("+latest+") latest", 1)),
+	} {
+		if got := shapeOfScript(t, script); got != want {
+			t.Errorf("%s\nhas the plan %s, want %s", script, got, want)
+		}
+	}
+}

@@ -44,7 +44,8 @@ func (f *Flow) AdvisePlanner(sinks []*rel.Sink, bindAgain func() []*rel.Sink) {
 	if all != nil {
 		f.builder.At(sinks[0].At.Position())
 		f.builder.Advise(fmt.Sprintf("planner %d would be cheaper than planner %d: it would %s. To switch, begin the "+
-			"script with SET planner = %[1]d; plan -state then says whether the state can be backfilled",
+			"script with SET planner = %[1]d. Queries are then backfilled, but those with a stream or the option changes "+
+			"may need new state; check with plan -state",
 			p.Newest, p.Version, strings.Join(all, "; ")))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
+	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
 )
 
 // The order of joins in planner 3
@@ -72,8 +73,9 @@ type joinGraph struct {
 // A joinPart is a factor in a graph.
 type joinPart struct {
 	*factor
-	name    string // of its first table in the alphabet, or of the part whose rows it has
-	filters int    // estimates how many rows its conditions remove; more is fewer rows
+	name    string    // of its first table in the alphabet, or of the part whose rows it has
+	at      fault.Pos // of the same part
+	filters int       // estimates how many rows its conditions remove; more is fewer rows
 	links   map[*joinPart]link
 	facts   *facts // nil until they are needed
 }
@@ -81,7 +83,7 @@ type joinPart struct {
 func newJoinGraph(factors []*factor, cond []*expr.Expr) *joinGraph {
 	g := &joinGraph{cond: cond}
 	for _, f := range factors {
-		p := &joinPart{factor: f, name: firstTable(f.node)}
+		p := &joinPart{factor: f, name: firstTable(f.node), at: f.node.At}
 		if f.isRequired() {
 			p.filters = g.filtersOf(p)
 		}
@@ -174,7 +176,7 @@ func (g *joinGraph) isUnique(p *joinPart, keys []*expr.Expr) bool {
 			cond = g.cond
 		}
 		own, _ := Split(cond, p.columns.Cover)
-		p.facts = new(prover).factsOf(p.node.Where(own...))
+		p.facts = (&prover{isLiteral: true}).factsOf(p.node.Where(own...))
 	}
 	return p.facts.isKey(p.facts.attributesOf(keys))
 }
@@ -182,11 +184,10 @@ func (g *joinGraph) isUnique(p *joinPart, keys []*expr.Expr) bool {
 // filtersOf estimates how selective a required factor is. An equality counts twice, and so does a constant.
 func (g *joinGraph) filtersOf(p *joinPart) (n int) {
 	own, _ := Split(g.cond, func(c *expr.Expr) bool { return p.columns.Touch(c) && p.columns.Cover(c) })
-	p.node.Has(func(in *Node) bool {
+	p.node.walk(map[*View]bool{}, func(in *Node) {
 		if in.Kind == Filter {
 			own = append(own, in.Cond...)
 		}
-		return false
 	})
 	for _, c := range own {
 		if n++; c.Op == "=" {
@@ -248,12 +249,13 @@ func (g *joinGraph) heightOf(p *joinPart, known map[*joinPart]int) int {
 
 // join replaces two parts by their join, and returns it. An inner join gets its conditions when these are pushed.
 func (g *joinGraph) join(a, b *joinPart) *joinPart {
-	n := &Node{Kind: Join, Join: Inner, At: b.node.At, In: []*Node{a.node, b.node}}
+	n := &Node{Kind: Join, Join: Inner, At: b.at, In: []*Node{a.node, b.node}}
 	if !b.isRequired() {
 		n.Join, n.Cond = Left, b.on
 	}
 	joined := &joinPart{
-		factor: &factor{n, maps.Clone(a.columns), a.on, a.hasJoins}, name: a.name, filters: a.filters + b.filters,
+		factor: &factor{n, maps.Clone(a.columns), a.on, a.hasJoins},
+		name:   a.name, at: a.at, filters: a.filters + b.filters,
 	}
 	maps.Copy(joined.columns, b.columns)
 
@@ -276,18 +278,12 @@ func isCovered(e *expr.Expr, a, b Columns) bool {
 	return !slices.ContainsFunc(e.Args, func(arg *expr.Expr) bool { return !isCovered(arg, a, b) })
 }
 
-// firstTable returns the name of the table or view in a tree that comes first in the alphabet, or "".
+// firstTable returns the name of the table behind a tree that comes first in the alphabet, or "".
 func firstTable(n *Node) (first string) {
-	switch n.Kind {
-	case Scan:
-		return n.Source.Name
-	case Ref:
-		return n.View.Name
-	}
-	for _, in := range n.In {
-		if name := firstTable(in); first == "" || name != "" && name < first {
-			first = name
+	n.walk(map[*View]bool{}, func(n *Node) {
+		if n.Kind == Scan && (first == "" || n.Source.Name < first) {
+			first = n.Source.Name
 		}
-	}
+	})
 	return first
 }

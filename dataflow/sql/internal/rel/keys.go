@@ -61,6 +61,8 @@ type implication struct{ from, to []attribute }
 type prover struct {
 	last  attribute
 	nodes int
+	// isLiteral says that views count as they are written. Whether one is optimized yet depends on the order of queries.
+	isLiteral bool
 }
 
 func (p *prover) newAttribute() attribute {
@@ -101,7 +103,7 @@ func (p *prover) factsOf(n *Node) *facts {
 		f.scan(n)
 	case Ref:
 		tree := n.View.Node
-		if n.View.optimized != nil {
+		if n.View.optimized != nil && !p.isLiteral {
 			tree = n.View.optimized.Node
 		}
 		f = p.factsOf(tree)

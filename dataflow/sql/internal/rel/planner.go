@@ -24,7 +24,8 @@ type Planner struct {
 	NewColumn func(row.Kind) *expr.Expr
 
 	isStored map[*View]bool
-	isTrial  bool // prune leaves sources and other views as they are
+	pinned   map[*View]bool // see isPinned; nil until it is known
+	isTrial  bool           // prune leaves sources and other views as they are
 }
 
 // rewrites reports whether the rules of planner 2 apply to a tree.
@@ -50,7 +51,21 @@ func (p *Planner) isStream(n *Node) bool {
 // inlines reports whether a view becomes a part of its only reader, and so stores only the columns in use. A view that
 // is written as a table does not, so that its steps stay when it gets another reader.
 func (p *Planner) inlines(v *View) bool {
-	return v.Refs == 1 && p.Sinks != nil && !p.isWritten(v) && p.rewrites(v.Node)
+	return v.Refs == 1 && p.Sinks != nil && !p.isWritten(v) && p.rewrites(v.Node) && !p.isPinned(v)
+}
+
+// isPinned reports whether a view must keep its steps when it gets another reader or loses one, because a query behind
+// it could not be filled again: one that also reads a stream, or appends its changes.
+func (p *Planner) isPinned(v *View) bool {
+	if p.pinned == nil && p.Version >= 3 {
+		p.pinned = map[*View]bool{}
+		for _, s := range p.Sinks {
+			if n := s.Query.asWritten(); !p.rewrites(n) || s.Changes != "" && s.Use != Printed {
+				n.walk(p.pinned, func(*Node) {})
+			}
+		}
+	}
+	return p.pinned[v]
 }
 
 // isWritten reports whether a view is the query of a sink.

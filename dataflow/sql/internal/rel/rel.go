@@ -5,6 +5,7 @@
 package rel
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -140,8 +141,11 @@ type Query struct {
 
 	Ordering Ordering
 
-	written *Node // the tree before its joins were ordered, or nil; see KeyOf
+	written *Node // the tree before planner 3 has optimized it, or nil
 }
+
+// asWritten returns the tree of a query that planner 3 may have optimized already.
+func (q Query) asWritten() *Node { return cmp.Or(q.written, q.Node) }
 
 // A View is a query whose steps others share.
 type View struct {
@@ -289,6 +293,19 @@ func Unique(all []*expr.Expr) (unique []*expr.Expr) {
 // Has reports whether f is true for a node of the tree.
 func (n *Node) Has(f func(*Node) bool) bool {
 	return f(n) || slices.ContainsFunc(n.In, func(in *Node) bool { return in.Has(f) })
+}
+
+// walk calls f for each node of the tree, and of the views that it reads as they are written. It skips the views in
+// seen, and adds the others.
+func (n *Node) walk(seen map[*View]bool, f func(*Node)) {
+	f(n)
+	if n.Kind == Ref && !seen[n.View] {
+		seen[n.View] = true
+		n.View.Node.walk(seen, f)
+	}
+	for _, in := range n.In {
+		in.walk(seen, f)
+	}
 }
 
 // ReadsClock reports whether an expression of the tree reads the clock. It does not look into views.
