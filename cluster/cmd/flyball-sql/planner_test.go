@@ -127,12 +127,14 @@ func TestStandbyFindsOtherPlanner(t *testing.T) {
 
 	must(t, standby.cmd.Process.Signal(syscall.SIGCONT))
 	r.order(standby)
-	if standby.stop(); !strings.Contains(standby.said(), again) {
+	standby.stop()
+	if !strings.Contains(standby.said(), again) {
 		t.Error("the standby has not changed its planner")
 	}
 	leader = start(plainScript)
 	r.order(leader)
-	if leader.stop(); strings.Contains(leader.said(), again) {
+	leader.stop()
+	if strings.Contains(leader.said(), again) {
 		t.Error("a start has not found the planner in the store")
 	}
 }

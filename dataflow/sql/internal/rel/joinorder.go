@@ -190,7 +190,8 @@ func (g *joinGraph) filtersOf(p *joinPart) (n int) {
 		}
 	})
 	for _, c := range own {
-		if n++; c.Op == "=" {
+		n++
+		if c.Op == "=" {
 			n++
 		}
 	}

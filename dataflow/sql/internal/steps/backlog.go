@@ -5,7 +5,6 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/row"
 	"github.com/flyball-stream/flyball/dataflow/state"
 )
@@ -63,8 +62,11 @@ func (l *backlog) store(group int, chunk []byte) {
 	}
 }
 
-// drain removes the records of a key group, and passes them to apply in batches from a pool.
-func (l *backlog) drain(group int, pool operator.Shape, apply func(port int, b *keyedBatch) error) error {
+// maxDrained limits the chunks whose records are sorted into runs together.
+const maxDrained = 32
+
+// drain removes the records of a key group. It adds them to r in portions, and calls apply after each.
+func (l *backlog) drain(group int, r *runs, apply func() error) error {
 	l.seal(group)
 	var keys []uint64
 	l.chunks.RangeGroups([]int{group}, func(key uint64, _ *string) bool {
@@ -72,31 +74,30 @@ func (l *backlog) drain(group int, pool operator.Shape, apply func(port int, b *
 		return true
 	})
 	slices.Sort(keys)
-	for _, key := range keys {
-		stored := *l.chunks.Get(key, key)
-		chunk := unsafe.Slice(unsafe.StringData(stored), len(stored)) // is only read, and outlives its entry
-		l.chunks.Delete(key, key)
-		for len(chunk) > 0 {
-			port, b := int(chunk[0]), pool.New().(*keyedBatch)
-			chunk = decodeRun(chunk, b)
-			if err := apply(port, b); err != nil {
-				return err
-			}
+	for portion := range slices.Chunk(keys, maxDrained) {
+		for _, key := range portion {
+			decodeChunk(*l.chunks.Get(key, key), r) // the text outlives its entry
+			l.chunks.Delete(key, key)
+		}
+		err := apply()
+		r.reset()
+		if err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// decodeRun fills a batch with a chunk's first records of one input, and returns the rest.
-func decodeRun(chunk []byte, b *keyedBatch) []byte {
-	for port := chunk[0]; len(chunk) > 0 && chunk[0] == port && len(b.Keys) < cap(b.Keys); {
+// decodeChunk adds the records of a chunk to runs. They share its memory.
+func decodeChunk(stored string, to *runs) {
+	for chunk := unsafe.Slice(unsafe.StringData(stored), len(stored)); len(chunk) > 0; {
 		var key, r row.Row
+		port := int(chunk[0])
 		weight, n := binary.Varint(chunk[1:])
 		key, chunk = cutRow(chunk[1+n:])
 		r, chunk = cutRow(chunk)
-		appendRecord(b, key, Change{r, weight})
+		to.add(port, key, Change{r, weight})
 	}
-	return chunk
 }
 
 func cutRow(b []byte) (r row.Row, rest []byte) {

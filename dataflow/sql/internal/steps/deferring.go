@@ -117,14 +117,20 @@ func (o *deferring) apply(port int, b *keyedBatch, out operator.Outbox) error {
 
 func (o *deferring) drain(group int, out operator.Outbox) error {
 	o.groups[group].waiting = 0
-	return o.backlog.drain(group, o.pool, func(port int, b *keyedBatch) error { return o.apply(port, b, out) })
+	r := &o.v.runs
+	return o.backlog.drain(group, r, func() error {
+		if slices.ContainsFunc(r.records, func(x runRecord) bool { return x.Weight < 0 }) {
+			o.groups[group].hasRetracted = true
+		}
+		return o.visit(draining, r.keys, out)
+	})
 }
 
 // CatchUp implements [operator.Deferrer]. It settles the keys of a group while they are still in memory.
 func (o *deferring) CatchUp(out operator.Outbox) (more bool, err error) {
 	owned := o.rt.State.Owned()
 	if !o.hasBacklog() || o.next == len(owned) {
-		o.next = 0
+		o.next, o.v.runs = 0, runs{}
 		return false, nil
 	}
 	others, bytes := len(o.v.changed), o.v.bytes
@@ -154,6 +160,6 @@ func (o *deferring) Barrier(out operator.Outbox) error {
 		o.backlog.seal(g)
 		o.groups[g].hasRetracted = false
 	}
-	o.isOpen = false
+	o.isOpen, o.v.runs = false, runs{}
 	return o.visiting.Barrier(out)
 }

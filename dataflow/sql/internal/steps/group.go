@@ -72,13 +72,25 @@ func (g *group) Process(c *context, in Change) error {
 		t.IsChanged = true
 		g.touch(c.Key())
 	}
+	if g.reason == draining {
+		g.sorted.tree.hold()
+		for _, in := range g.runs.next() {
+			g.add(c, t, in)
+		}
+		g.sorted.tree.release(c)
+	} else {
+		g.add(c, t, in)
+	}
+	return g.groups.Set(c, t)
+}
+
+func (g *group) add(c *context, t *totals, in Change) {
 	t.Weight += in.Weight
 	if in.Row.MayHaveFailed() {
 		g.accumulateFlawed(c, t.Accs, in)
 	} else {
 		g.accumulate(c, t.Accs, in.Row, in.Weight)
 	}
-	return g.groups.Set(c, t)
 }
 
 // accumulateFlawed adds a row to the calls that can take it, and notes why the others cannot.

@@ -168,12 +168,27 @@ func (s side) each(c *context, f func(entry) int64) {
 
 // ProcessLeft implements [dataflow.CoProcessor].
 func (j *join) ProcessLeft(c *context, in Change) error {
-	if j.reason == listing {
+	switch j.reason {
+	case listing:
 		j.list(c)
-	} else {
+	case draining:
+		j.drain(c)
+	default:
 		j.change(c, 0, in)
 	}
 	return nil
+}
+
+// drain applies the records of both inputs that have waited for the current key.
+func (j *join) drain(c *context) {
+	left, right := j.sides[0].tree, j.sides[1].tree
+	left.hold()
+	right.hold()
+	for this, in := range j.runs.next() {
+		j.change(c, this, in)
+	}
+	left.release(c)
+	right.release(c)
 }
 
 // ProcessRight implements [dataflow.CoProcessor].

@@ -17,6 +17,13 @@ type tree struct {
 	roots dataflow.Value[root]
 	pages dataflow.MapState[int64, page]
 	buf   []byte
+	held  heldRoot
+}
+
+// A heldRoot is the root of the current key between hold and release.
+type heldRoot struct {
+	root
+	isHeld, isRead, isChanged bool
 }
 
 type root struct {
@@ -33,9 +40,45 @@ func newTree(name string, opts ...dataflow.StateOption) *tree {
 }
 
 func (t *tree) root(c dataflow.Scope) (r root) {
+	if t.held.isRead {
+		return t.held.root
+	}
 	r, _, err := t.roots.Lookup(c) // Get and must would each copy it again
 	check(err)
+	if t.held.isHeld {
+		t.held.root, t.held.isRead = r, true
+	}
 	return r
+}
+
+// setRoot replaces a root that has been read. An empty tree has the zero root.
+func (t *tree) setRoot(c dataflow.Scope, r root) {
+	switch {
+	case t.held.isHeld:
+		t.held.root, t.held.isChanged = r, true
+	case r.Page == nil:
+		check(t.roots.Clear(c))
+	default:
+		check(t.roots.Set(c, r))
+	}
+}
+
+// hold keeps the root out of state until release, which must follow for the same key. The tree may be nil.
+func (t *tree) hold() {
+	if t != nil {
+		t.held.isHeld = true
+	}
+}
+
+func (t *tree) release(c dataflow.Scope) {
+	if t == nil {
+		return
+	}
+	held := t.held
+	t.held = heldRoot{}
+	if held.isChanged {
+		t.setRoot(c, held.root)
+	}
 }
 
 // emptyLeaf has no room, so it never changes.
@@ -54,7 +97,7 @@ func (t *tree) put(c dataflow.Scope, x cell) priorWeights {
 	before := priorWeights{ofKey, r.Weight}
 	r.Weight += x.weight
 	if p.isEmpty() {
-		check(t.roots.Clear(c))
+		t.setRoot(c, root{})
 		return before
 	}
 	if left, right, between := p.split(); right != nil {
@@ -70,7 +113,7 @@ func (t *tree) put(c dataflow.Scope, x cell) priorWeights {
 		check(t.pages.Delete(c, child.note))
 	}
 	r.Page = p
-	check(t.roots.Set(c, r))
+	t.setRoot(c, r)
 	return before
 }
 
@@ -131,7 +174,7 @@ func (t *tree) replace(p page, at, end int, cells ...cell) page {
 func (t *tree) annotate(c dataflow.Scope, f func(cell) int64) {
 	r := t.root(c)
 	if r.Page = t.annotateBelow(c, r.Page, f); r.Page != nil {
-		check(t.roots.Set(c, r))
+		t.setRoot(c, r)
 	}
 }
 

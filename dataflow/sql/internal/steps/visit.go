@@ -25,6 +25,7 @@ type visitor struct {
 	changed []row.Row
 	bytes   int64
 	keys    row.Builder
+	runs    runs // while the reason is draining
 	// pending names the state that has an entry for each changed key, if the step publishes. IsUnlisted says that only
 	// that state has them all.
 	pending    string
@@ -41,6 +42,7 @@ const (
 	arrived  reason = iota // a record has come
 	settling               // the key has changed since the last barrier
 	listing                // emit all rows that the key has emitted so far
+	draining               // apply the records of the key that have waited in a backlog
 )
 
 func (v *visitor) self() *visitor { return v }
