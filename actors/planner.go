@@ -10,8 +10,8 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
-// StoredPlanner returns the version of SQL's planner for a run of a flow: that of the checkpoint from which it would
-// resume, 0 if that names none, or [plan.NewestPlanner] if there is no checkpoint.
+// StoredPlanner returns the version of SQL's planner in the checkpoint from which a run of a flow would resume. It
+// returns 0 if the checkpoint names none, and [plan.NewestPlanner] if there is no checkpoint.
 //
 // The answer is a guess, because the state may be out of reach, or change before the run owns it. A run with the wrong
 // version changes nothing, and returns a restore.PlannerError.

@@ -233,7 +233,7 @@ func (k keyGroups) apply(g *Graph) {
 }
 
 // WithPlanner returns a copy of the flow whose SQL script has a version of the planner, unless it sets one. The version
-// may be [plan.NewestPlanner], or 0 for that of state which names none. The flow then resumes only from state of that
+// may be [plan.NewestPlanner], or 0 for state that names no planner. The flow then resumes only from state of that
 // version; actors.StoredPlanner finds it. Programs that run scripts, such as flyball-sql, do both by themselves.
 func (f *Flow) WithPlanner(version int) *Flow {
 	with := *f

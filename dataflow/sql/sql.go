@@ -59,7 +59,7 @@ func (s *Stage) Exec(file, text string) {
 }
 
 // Run adds a whole script to g. The option connector of its tables names one of the connectors. Materialized views use
-// "serve", and bare queries "print". A script that sets no planner has version 1, or that of [dataflow.Flow.WithPlanner].
+// "serve", and bare queries "print". A script has planner 1, unless it or [dataflow.Flow.WithPlanner] sets another.
 func Run(g *dataflow.Graph, file, text string, connectors map[string]connector.Connector) {
 	s, script := New(g), &fault.Script{File: file, Text: text}
 	s.catalog.Connectors, s.catalog.IsWhole = connectors, true

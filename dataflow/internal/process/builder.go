@@ -23,7 +23,7 @@ type Builder interface {
 	// IsFormer reports whether the steps must be defined as before a [plan.Correction]. A flow that asks is built in
 	// both ways, and match then sets [plan.Step.Former] in the corrected graph.
 	IsFormer(match func(corrected, former *plan.Graph)) bool
-	// WantedPlanner returns the argument of dataflow.Flow.WithPlanner, or 0. SetPlanner reports what has become of it.
+	// WantedPlanner returns the argument of dataflow.Flow.WithPlanner, or 0. SetPlanner reports the result.
 	WantedPlanner() int
 	SetPlanner(p plan.Planner)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/rel"
 )
 
-// defaultMark follows a SET planner that only names the version for state without one, as that of an import does.
+// defaultMark follows a SET planner that only names the version for state without one. Imports write it.
 // Release 0.6.0, which wrote such state, takes the mark for a comment.
 const defaultMark = "; -- flyball:default"
 

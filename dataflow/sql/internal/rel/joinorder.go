@@ -16,7 +16,7 @@ import (
 //
 // That needs no statistics. A relation refers to another if each of its rows matches at most one row there, by a key.
 // Their join has at most the rows of the first, which are stored in any order. So all such joins come first, from the
-// ends of the references to the facts, and then those that can multiply rows.
+// ends of the references to the facts, and then the joins that can multiply rows.
 //
 // Ties are broken by the names of tables. The written order decides only between two uses of one table.
 

@@ -25,8 +25,8 @@ func IsUnique(n *Node, all []*expr.Expr) bool {
 // KeyOf returns the indexes of a minimal key of a query's output, and whether it has found one. It prefers early
 // columns. The key is empty if there is at most one row.
 //
-// Another order of joins allows other proofs. A sink needs a column as its key, so the written order has a say if the
-// optimized one yields none.
+// Another order of joins allows other proofs. A sink needs a column as its key, so KeyOf tries the written order if
+// the optimized one yields none.
 func KeyOf(q Query) (key []int, ok bool) {
 	if key, ok = keyOf(q.Node, q.Exprs); key == nil && q.written != nil {
 		if key, _ := keyOf(q.written, q.Exprs); key != nil {
