@@ -3,6 +3,7 @@ package sql_test
 import (
 	"fmt"
 	"strings"
+	"testing"
 )
 
 // These forms meet the rules of planner 3 for the order of joins, or narrowly miss them. In them @ is the table that is
@@ -25,6 +26,8 @@ func init() {
 	}
 	grammar["updating"] = append(grammar["updating"], "<joins>")
 }
+
+func TestJoinsInAnotherOrder(t *testing.T) { judgeFile(t, "testdata/joins.sql", 3) }
 
 // joins returns a query on drawn factors.
 func (d *drawer) joins() string {
