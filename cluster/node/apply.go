@@ -160,7 +160,8 @@ func (a application) prepare(ctx context.Context, before *nodev1.Job) (*nodev1.S
 		f.config.From = 0
 	}
 	f, err = withPlanner(ctx, a.job, bare(q.Job), f, "")
-	if err == nil && slices.Contains(before.Nodes, n.Link.Name) { // with too few nodes, the old arguments would be refused, too
+	// With too few nodes, the old arguments would be refused, too.
+	if err == nil && slices.Contains(before.Nodes, n.Link.Name) {
 		err = d.check(a.job, f.graph, cfg)
 	}
 	if err == nil {

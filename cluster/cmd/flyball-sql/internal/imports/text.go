@@ -50,7 +50,7 @@ func (d *declarations) text() string {
 }
 
 // defaultPlanner sets the planner that release 0.6.0 has for imports. Later ones read the comment.
-const defaultPlanner = "SET planner = 2; -- flyball:default (a new job gets the newest planner, and a job keeps its own)"
+const defaultPlanner = "SET planner = 2; -- flyball:default (new jobs get the newest, and others keep theirs)"
 
 // settings returns the settings of a script with imports, unless the script sets them. The order of dates may be empty.
 func settings(zone, dateOrder string, own []string) string {
