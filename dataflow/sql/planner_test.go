@@ -70,6 +70,17 @@ func TestNewReaderOfRanking(t *testing.T) {
 	w.expect("best", "a|1", "c|2")
 }
 
+// TestNewReaderOfUnusedRanking adds a query on a table of a stream, whose query ranks rows and ignores their ranks.
+func TestNewReaderOfUnusedRanking(t *testing.T) {
+	script := thirdPlanner + schema +
+		keyed("sums", "SELECT k, sum(v) FROM (SELECT k, v, rank() OVER (ORDER BY v) FROM u) x GROUP BY k")
+	w := started(t, script)
+	w.add("u", "a|1", "b|3")
+	w.deploy(script + keyed("large", "SELECT k, sum FROM sums WHERE sum > 2"))
+	w.add("u", "a|2")
+	w.expect("large", "a|3", "b|3")
+}
+
 // TestChangeOfPlan changes the planner, and then gives an inlined view a second reader.
 func TestChangeOfPlan(t *testing.T) {
 	script := schema + "CREATE VIEW pairs AS SELECT k, a.v, b.v AS w FROM t a JOIN t b USING (k);" +

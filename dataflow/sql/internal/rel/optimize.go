@@ -99,7 +99,7 @@ func (o *optimizer) isCopied(v *View) bool {
 		q := v.Query
 		q.Node = o.newOptimizer().push(q.Node, nil)
 		v.optimized = &q
-		v.IsSettled = v.IsSettled || o.isWritten(v) && o.ranksAllRows(v)
+		v.IsSettled = v.IsSettled || o.isWritten(v) && o.settlesRankings(v)
 	}
 	hasState := v.optimized.Node.Has(func(n *Node) bool {
 		return !slices.Contains([]Kind{Unit, Scan, Ref, Filter, Map, Expand}, n.Kind) &&
