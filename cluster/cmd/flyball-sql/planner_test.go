@@ -79,6 +79,16 @@ func TestNewScriptGetsNewestPlanner(t *testing.T) {
 	r.run(1, "run report.sql -state state", "-drop-state")
 }
 
+// An import writes a SET planner, which must count only for state that names none.
+func TestNewImportGetsNewestPlanner(t *testing.T) {
+	t.Parallel()
+	u := newImporter(t, "CREATE TABLE t (id int PRIMARY KEY)")
+	u.write("new.sql", importPublic+"SELECT id FROM t;")
+	u.run(0, "plan new.sql", ", planner 3\n")
+	u.write("set.sql", "SET planner = 2;"+importPublic+"SELECT id FROM t;")
+	u.run(0, "plan set.sql", ", planner 2\n")
+}
+
 func TestJobKeepsItsPlanner(t *testing.T) {
 	t.Parallel()
 	r := newReporter(t)
@@ -113,12 +123,7 @@ func TestStandbyFindsOtherPlanner(t *testing.T) {
 	leader := start(plainScript)
 	r.order(leader)
 	standby := start(plainScript)
-	standby.await(func() string {
-		if !strings.Contains(standby.said(), "standing by") {
-			return "it does not stand by"
-		}
-		return ""
-	})
+	standby.awaitSaid("standing by")
 	must(t, standby.cmd.Process.Signal(syscall.SIGSTOP))
 	leader.stop()
 	leader = start("SET planner = 2;" + plainScript)
