@@ -16,6 +16,9 @@ import (
 // and may also be given as /tables/NAME?key=KEY. A service that embeds the flow reads rows
 // with cluster.Job.Row.
 //
+// GET /watch/NAME/KEY streams the row and then its changes, as do the TableService and
+// cluster.Job.WatchKey. To list or watch all rows, the step needs the option [Listable].
+//
 // A read sees the latest commit, so no failure rolls its result back. A change starts
 // a commit, unless the flow commits only at checkpoints; the command plan tells. During a
 // restart or a move, a read waits for a few seconds and then fails with the status 503.
@@ -30,6 +33,15 @@ func Serve[K comparable, V any](t Table[K, V], name string, opts ...Option) {
 	serve(t.byKey(name+"/key"), name, (*operator.Keyed[K, Update[K, V]])(nil), opts)
 }
 
+// Listable lets clients of [Serve] list and watch all rows of the table: at GET /watch/NAME, by
+// the TableService, and with cluster.Job.Watch. Without it they get only the rows whose keys they
+// know. With it, each client that may look up a key can read the whole table. The option may be
+// added or removed between runs.
+func Listable() Option { return newSetting(listable, true, "Serve") }
+
+// listable names the setting of [Listable].
+const listable = "Listable"
+
 // serve adds the step of Serve. Its batches have the type of the nil pointer batch.
 //
 //go:noinline
@@ -43,6 +55,7 @@ func serve(in port, name string, batch operator.Batch, opts []Option) {
 	in.g.failIf(name, err)
 	in.g.add(&plan.Step{
 		Name: name, Verb: plan.Serve, Kind: "serve", NeedsRows: true, Publishes: true, Served: text,
-		New: func() operator.Operator { return tablesteps.NewServer(view) },
-	}, []port{in}, opts)
+		IsListable: settingOf(opts, listable) != nil,
+		New:        func() operator.Operator { return tablesteps.NewServer(view) },
+	}, []port{in}, takes(opts, listable))
 }

@@ -8,5 +8,7 @@ plugins:
   - local: ["go", "run", "connectrpc.com/connect/cmd/protoc-gen-connect-go"]
     out: proto
     opt: [paths=source_relative, simple]
+    # A released Go interface cannot gain a method. node/v1/nodev1connect/watch.go has the client of this one.
+    exclude_types: [node.v1.TableService.WatchTable]
 inputs:
   - directory: proto

@@ -12,6 +12,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/aside"
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/internal/connector"
+	"github.com/flyball-stream/flyball/actors/internal/feed"
 	"github.com/flyball-stream/flyball/actors/internal/probe"
 	"github.com/flyball-stream/flyball/actors/internal/registry"
 	"github.com/flyball-stream/flyball/actors/internal/task"
@@ -77,6 +78,7 @@ type Host struct {
 	Store *snapshot.Store
 	Guard blob.Store // the bucket, for all writes of the attempt that this host leads; nil for none
 	Clock env.Clock
+	Feeds *feed.Hub
 	graph *plan.Graph
 	steps func() []*peek.Step
 	taps  *probe.Taps
@@ -104,6 +106,7 @@ func New(g *plan.Graph, cfg Config) (*Host, error) {
 		requests: newRequests(), replicas: map[string]*snapshot.Store{},
 	}
 	h.steps, h.taps = sync.OnceValue(func() []*peek.Step { return peek.Steps(g) }), probe.NewTaps(h.Clock)
+	h.Feeds = feed.NewHub(watching{h}, h.Clock, cfg.Log)
 	if h.Exchange == nil {
 		h.Exchange = NewExchange(nil, nil)
 	}
@@ -296,6 +299,12 @@ func (h *Host) handle(ctx context.Context, request any) (answer any, err error) 
 	// These come from outside the job, and change nothing of it.
 	case message.ReadRow:
 		return h.readRow(ctx, m)
+	case message.Subscribe:
+		return watching{h}.subscribe(m), nil
+	case message.ReadCommits:
+		return watching{h}.readCommits(ctx, m), nil
+	case message.ReadPage:
+		return watching{h}.readPage(ctx, m)
 	case message.ReadTap:
 		return h.readTap(m)
 	case message.ListDropped:

@@ -47,29 +47,40 @@ func (d *deployment) vertexOf(step string) *plan.Vertex {
 // readRow asks a task of this host for a row. The task may be one of another attempt than the sender knows, and
 // decides itself whether it has the key.
 func (h *Host) readRow(ctx context.Context, q message.ReadRow) (message.Row, error) {
+	d, t := h.startedTask(q.Task)
+	if t == nil {
+		return message.Row{}, nil
+	}
+	answer := make(chan message.Row, 1)
+	t.Send(task.ReadRow{ReadRow: q, Answer: answer})
+	return awaitTask(ctx, d, answer)
+}
+
+// startedTask returns a task of the latest attempt by its number, or nil unless it has a mailbox.
+func (h *Host) startedTask(number int) (*deployment, *task.Task) {
 	d := h.deployment()
 	if d == nil {
-		return message.Row{}, nil
+		return nil, nil
 	}
 	select {
-	case <-d.env.Start: // its tasks have mailboxes
+	case <-d.env.Start:
 	default:
-		return message.Row{}, nil
+		return nil, nil
 	}
 	tasks := d.topology.Load().tasks
-	i := slices.IndexFunc(tasks, func(t *task.Task) bool { return t.ID.Number == q.Task })
-	if i < 0 {
-		return message.Row{}, nil
+	if i := slices.IndexFunc(tasks, func(t *task.Task) bool { return t.ID.Number == number }); i >= 0 {
+		return d, tasks[i]
 	}
+	return nil, nil
+}
 
-	answer := make(chan message.Row, 1)
-	tasks[i].Send(task.ReadRow{ReadRow: q, Answer: answer})
+// awaitTask waits for the answer of a task. It is empty if the attempt ends first.
+func awaitTask[A any](ctx context.Context, d *deployment, answer <-chan A) (a A, err error) {
 	select {
-	case row := <-answer:
-		return row, nil
+	case a = <-answer:
 	case <-d.env.Ctx.Done(): // a task that has failed answers nothing
-		return message.Row{}, nil
 	case <-ctx.Done():
-		return message.Row{}, ctx.Err()
+		err = ctx.Err()
 	}
+	return a, err
 }

@@ -49,6 +49,9 @@ type Bound struct {
 	Tables int64
 	// Disk is the space that keyed state may use on the disk when State is used up, 0 for none.
 	Disk int64
+	// Watchers is the most memory for clients that watch served tables; see [Bound.WatchLimits]. With a memory goal it is
+	// a part of State, and otherwise it counts like state.
+	Watchers int64
 	// Garbage says how much more the heap may grow before it is collected.
 	Garbage Garbage
 }
@@ -109,7 +112,9 @@ func StoreFor(g governor.Goals) int64 {
 func Divide(p *plan.Plan, cfg Config) (Config, Bound, error) {
 	goal := cfg.Goals.Memory
 	if goal <= 0 {
-		return cfg, boundOf(p, cfg), nil
+		b := boundOf(p, cfg)
+		b.Watchers = watchBytes(p.Graph, &b)
+		return cfg, b, nil
 	}
 
 	narrow := cfg
@@ -144,6 +149,7 @@ func Divide(p *plan.Plan, cfg Config) (Config, Bound, error) {
 	_, alone := widen(0)
 	b.Runtime = processBytes + b.liveBytes()/gcRoom
 	b.Goal, b.Total, b.Tables, b.Disk = goal, goal, max(alone.State, b.State), cfg.Goals.Disk
+	b.Watchers = watchBytes(p.Graph, &b)
 	if step := stepWithoutRoom(p.Graph, &b, cfg.Hosts); step != "" {
 		return narrow, least, least.goalError(goal, p, fmt.Sprintf("leaves nothing for the state of step %q", step))
 	}
@@ -235,6 +241,9 @@ func (b *Bound) channels() string {
 func (b *Bound) state() string {
 	if b.Goal > 0 {
 		text := fmt.Sprintf(", with up to %s of state", size(b.State))
+		if b.Watchers > 0 {
+			text += " and watchers"
+		}
 		if b.Disk > 0 {
 			text += fmt.Sprintf(" in memory and %s on disk", size(b.Disk))
 		}
@@ -252,6 +261,9 @@ func (b *Bound) state() string {
 	case g.Factor > 2:
 		more = fmt.Sprintf(", or up to %.3g × state within %s, %s", g.Factor, size(g.Share), g.Of)
 	}
+	if b.Watchers > 0 {
+		return fmt.Sprintf(" + %s if tables are watched + 2 × state%s", size(2*b.Watchers), more)
+	}
 	return " + 2 × state" + more
 }
 
@@ -260,7 +272,7 @@ func (b *Bound) Allowed(state int64) int64 {
 	if b.Goal > 0 {
 		return b.Goal
 	}
-	least := b.Total + 2*state
+	least := b.Total + 2*(state+b.Watchers)
 	g := b.Garbage
 	if g.Factor <= 2 {
 		return least

@@ -96,7 +96,8 @@ var formats = sync.OnceValues(func() (map[string]format, error) {
 		add[Summarize](all), add[Summary](all), add[Propose](all), add[Proposed](all),
 		add[ExpectState](all), add[LoadState](all), add[AssignmentAdopted](all), add[Handover](all), add[Flushed](all),
 		add[SetRoster](all), add[FetchState](all), add[Leadership](all), add[ReadRow](all), add[Row](all),
-		add[PutPack](all), add[BeginDownload](all), add[GetRange](all), add[Carried](all),
+		add[Subscribe](all), add[Subscribed](all), add[ReadCommits](all), add[Commits](all), add[ReadPage](all),
+		add[Page](all), add[PutPack](all), add[BeginDownload](all), add[GetRange](all), add[Carried](all),
 		add[ReadTap](all), add[TapSample](all), add[ListDropped](all), add[DroppedList](all),
 		add[ReadState](all), add[KeyState](all), add[Reread](all), add[Rereading](all), add[Probe](all),
 		add[ReadSegment](all), add[SaveManifest](all), add[Retain](all), add[NotifySources](all), add[Done](all))

@@ -192,3 +192,8 @@ func (pastRun) RereadTables(
 func (pastRun) GetRow(context.Context, *nodev1.GetRowRequest) (*nodev1.GetRowResponse, error) {
 	return nil, errPast()
 }
+
+// WatchTable refuses.
+func (pastRun) WatchTable(context.Context, *nodev1.WatchTableRequest) (apiserver.TableStream, error) {
+	return nil, errPast()
+}

@@ -19,31 +19,55 @@ type tables struct{ node *Node }
 
 // GetRow returns the committed row of a key. Clients take the code NotFound for a missing row, so it is only for a job
 // or table that does not exist, and never for one that is not ready.
-func (t tables) GetRow(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.GetRowResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, api.RowTime)
-	defer cancel()
-	if api.Caller(ctx) != "" {
-		return t.answerNode(ctx, q)
-	}
-	ask, epochs := t.askJob, t.knownEpochs()
-	if q.Name == "" {
-		ask = t.askAllJobs
-	}
-	a, err := ask(ctx, q)
-	if connect.CodeOf(err) == connect.CodeNotFound {
-		if outdated := t.checkCurrent(ctx, q.Name, epochs); outdated != nil {
-			return nil, connect.NewError(connect.CodeUnavailable, outdated)
+func (t tables) GetRow(ctx context.Context, q *nodev1.GetRowRequest) (a *nodev1.GetRowResponse, err error) {
+	err = t.answer(ctx, q.Name, func(ctx context.Context) (err error) {
+		if q.Name == "" {
+			_, a, err = t.askAllJobs(ctx, q)
+		} else {
+			a, err = t.askJob(ctx, q)
 		}
-	}
+		return err
+	})
 	return a, err
 }
 
-// answerNode answers a node that takes this one for the leader of a job.
-func (t tables) answerNode(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.GetRowResponse, error) {
-	if _, err := t.node.findJob(ctx, q.Name); err != nil { // the caller may have learned of the job first
-		return nil, connect.NewError(connect.CodeUnavailable, api.Plain(err))
+// WatchTable opens the stream of a table at the job's leader. Its codes are those of GetRow.
+func (t tables) WatchTable(ctx context.Context, q *nodev1.WatchTableRequest) (s api.TableStream, err error) {
+	err = t.answer(ctx, q.Name, func(ctx context.Context) (err error) {
+		q := &nodev1.WatchTableRequest{Name: q.Name, Table: q.Table, Key: q.Key}
+		if q.Name == "" { // the job is found even if it refuses the key
+			lookup := &nodev1.GetRowRequest{Table: q.Table, Key: q.GetKey()}
+			if q.Name, _, err = t.askAllJobs(ctx, lookup); q.Name == "" {
+				return err
+			}
+		}
+		s, err = askRunning(ctx, t.node, q, api.Relay, func(e *epoch) (api.TableStream, error) {
+			return api.WatchTable(ctx, e.flow, q)
+		})
+		return t.explainStopped(err, q.Name, q.Table)
+	})
+	return s, err
+}
+
+// answer calls ask for a request about a table of a job, or of any job if the name is empty.
+func (t tables) answer(ctx context.Context, name string, ask func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, api.RowTime)
+	defer cancel()
+	if api.Caller(ctx) != "" { // it takes this node for the leader
+		if _, err := t.node.findJob(ctx, name); err != nil { // and may have learned of the job first
+			return connect.NewError(connect.CodeUnavailable, api.Plain(err))
+		}
+		return ask(ctx)
 	}
-	return t.askJob(ctx, q)
+
+	epochs := t.knownEpochs()
+	err := ask(ctx)
+	if connect.CodeOf(err) == connect.CodeNotFound {
+		if outdated := t.checkCurrent(ctx, name, epochs); outdated != nil {
+			return connect.NewError(connect.CodeUnavailable, outdated)
+		}
+	}
+	return err
 }
 
 // knownEpochs returns the epoch in this node's record of each job.
@@ -75,10 +99,15 @@ func (t tables) askJob(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.Ge
 	a, err := askRunning(ctx, t.node, q, api.Client.GetRow, func(e *epoch) (*nodev1.GetRowResponse, error) {
 		return api.ReadRow(ctx, e.flow, q)
 	})
-	if connect.CodeOf(err) == connect.CodeFailedPrecondition && t.node.job(q.Name).lacksTable(q.Table) {
-		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("job %s has no table %q", q.Name, q.Table))
+	return a, t.explainStopped(err, q.Name, q.Table)
+}
+
+// explainStopped replaces the error of a job that does not run, if the job is known to lack a table.
+func (t tables) explainStopped(err error, name, table string) error {
+	if connect.CodeOf(err) == connect.CodeFailedPrecondition && t.node.job(name).lacksTable(table) {
+		return connect.NewError(connect.CodeNotFound, fmt.Errorf("job %s has no table %q", name, table))
 	}
-	return a, err
+	return err
 }
 
 // lacksTable reports whether the latest epoch of the job has run in this process, and has not served a table.
@@ -112,11 +141,13 @@ func askRunning[Q interface{ GetName() string }, A any](
 	}
 }
 
-// askAllJobs returns the answer of the only job that serves a table. Only the nodes of a job know its tables. So it
+// askAllJobs returns the only job that serves a table, and its answer. Only the nodes of a job know its tables. So it
 // fails if any job does not answer, because that one may have the table, too.
-func (t tables) askAllJobs(ctx context.Context, q *nodev1.GetRowRequest) (a *nodev1.GetRowResponse, err error) {
+func (t tables) askAllJobs(
+	ctx context.Context, q *nodev1.GetRowRequest,
+) (job string, a *nodev1.GetRowResponse, err error) {
 	if err := t.node.checkCaughtUp(); err != nil {
-		return nil, connect.NewError(connect.CodeUnavailable, err)
+		return "", nil, connect.NewError(connect.CodeUnavailable, err)
 	}
 	var serving, stopped []string
 	for _, j := range t.node.allJobs() {
@@ -136,7 +167,7 @@ func (t tables) askAllJobs(ctx context.Context, q *nodev1.GetRowRequest) (a *nod
 			stopped = append(stopped, r.Name)
 			continue
 		case connect.CodeUnavailable:
-			return nil, why
+			return "", nil, why
 		}
 		serving, a, err = append(serving, r.Name), answer, cmp.Or(err, why)
 	}
@@ -144,12 +175,12 @@ func (t tables) askAllJobs(ctx context.Context, q *nodev1.GetRowRequest) (a *nod
 	slices.Sort(serving)
 	switch {
 	case len(serving) == 0:
-		return nil, t.errNotServed(ctx, q.Table, stopped)
+		return "", nil, t.errNotServed(ctx, q.Table, stopped)
 	case len(serving) > 1:
-		return nil, connect.NewError(connect.CodeInvalidArgument, fmt.Errorf("the jobs %s serve a table %q; name one, "+
+		return "", nil, connect.NewError(connect.CodeInvalidArgument, fmt.Errorf("the jobs %s serve a table %q; name one, "+
 			"as in /jobs/%s/tables/NAME/KEY", strings.Join(serving, ", "), q.Table, serving[0]))
 	}
-	return a, err
+	return serving[0], a, err
 }
 
 // errNotServed returns the error for a table that no running job serves. The table is unavailable if one of the jobs

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"reflect"
 	"time"
 
 	"github.com/flyball-stream/flyball/dataflow/state"
@@ -213,32 +212,6 @@ type Census interface {
 // joined. The other subtasks get these rows, too, and must not be changed by them.
 type Replayer interface {
 	Replay(out Outbox) error
-}
-
-// A Server is an operator whose rows can be read from outside the flow. It answers from the latest
-// committed checkpoint, which is the restored one until Committed is called.
-type Server interface {
-	Barrierer
-	// Committed is called when the checkpoint of the latest barrier is durable.
-	Committed()
-	// Row returns the committed row of a key, and whether there is one. Both are encoded by package
-	// codec. The key's group must have belonged to the operator since that checkpoint.
-	Row(key []byte, hash uint64) (row []byte, found bool, err error)
-}
-
-// RowText converts the keys and rows of a [Server] from and to the text of requests and answers, and
-// Go values. It is safe for concurrent use.
-type RowText interface {
-	// ParseKey returns the encoding and the hash of a key.
-	ParseKey(text string) (key []byte, hash uint64, err error)
-	// JSON returns an encoded row as JSON.
-	JSON(row []byte) ([]byte, error)
-	// Types returns the types of keys and rows.
-	Types() (key, row reflect.Type)
-	// EncodeKey is ParseKey for a value of the type of keys.
-	EncodeKey(value any) (key []byte, hash uint64, err error)
-	// Decode returns an encoded row as a value.
-	Decode(row []byte) (reflect.Value, error)
 }
 
 // A Stamper is an operator that gives the records of a source their event times, in the task

@@ -210,6 +210,8 @@ type Step struct {
 
 	// Served is nil unless the operator is an [operator.Server].
 	Served operator.RowText
+	// IsListable says that clients may read all served rows; see dataflow.Listable.
+	IsListable bool
 	// Settings has the options that only some verbs take, by the names of their functions, such as "InOrder". Takes
 	// lists those that the step's verb knows. Any other is a mistake.
 	Settings map[string]any

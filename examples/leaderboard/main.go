@@ -62,7 +62,7 @@ var Leaderboard = dataflow.Define("leaderboard", dataflow.ExactlyOnce, func(g *d
 
 	byPlayer := dataflow.KeyBy(games, "by-player", func(g Game) string { return g.Player })
 	totals := dataflow.Fold(byPlayer, "totals", score)
-	dataflow.Serve(totals, "player")
+	dataflow.Serve(totals, "player", dataflow.Listable())
 
 	// The ten places become one row, so that one request gets them all.
 	places := dataflow.Rank(totals, "places", func(string, Score) string { return "all" }, 10,

@@ -36,7 +36,7 @@ var layers = []row{
 		"the tuner knows its job by an interface"},
 	{"actors/internal/task", "actors/internal/channel actors/internal/probe actors/env actors/memory actors/message " +
 		"actors/aside actors/internal/registry actors/meter actors/restore actors/snapshot actors/spill actors/stats " +
-		"dataflow/... governor/...",
+		"actors/internal/outlet dataflow/... governor/...",
 		"a task does not know who leads it, and reaches other tasks only by channels and messages"},
 	{"actors/...", "actors/... dataflow/... governor/... proto/...",
 		"running in one process does not depend on there being others"},

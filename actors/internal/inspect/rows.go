@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors/env"
+	"github.com/flyball-stream/flyball/actors/internal/feed"
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
@@ -28,7 +29,7 @@ var (
 	// ErrBadKey says that a text is no key of a table.
 	ErrBadKey = errors.New("bad key")
 	// ErrNoAnswer says that the job does not run, restarts, or moves the key. A later request may succeed.
-	ErrNoAnswer = errors.New("no answer")
+	ErrNoAnswer = feed.ErrNoAnswer
 )
 
 // rowPause is the time between two requests for a row that has no owner.
@@ -104,19 +105,16 @@ func (x Inspector) served(table string) (operator.RowText, error) {
 func (x Inspector) findRow(
 	ctx context.Context, table string, encode func() ([]byte, uint64, error),
 ) (answer message.Row, err error) {
-	q := message.ReadRow{Step: table}
-	err = operator.Call(func() (err error) {
-		q.Key, q.Hash, err = encode()
-		return err
-	})
+	key, err := encodeKey(table, encode)
 	if err != nil {
-		return answer, fmt.Errorf("table %q: %w: %w", table, ErrBadKey, err)
+		return answer, err
 	}
+	q := message.ReadRow{Step: table, Key: key.Data, Hash: key.Hash}
 	err = x.await(ctx, func() (bool, string) {
 		// An error is that of a host that cannot be reached, so the attempt will end.
 		answer, _ = x.job.Host.FindRow(ctx, q)
 		if answer.IsPartial {
-			return false, "the table is held back by a load or a bad row, which the command why names"
+			return false, feed.HeldBack
 		}
 		return answer.IsAnswered, ""
 	})
@@ -125,7 +123,7 @@ func (x Inspector) findRow(
 
 // await repeats a request until the owner of its key answers. Ask may say what has kept the owner from answering.
 func (x Inspector) await(ctx context.Context, ask func() (isAnswered bool, obstacle string)) error {
-	why := "the flow starts, restarts or moves the key"
+	why := feed.Restarting
 	for ; ctx.Err() == nil; env.Wait(ctx, rowPause) {
 		if ended := x.job.Ended(); ended != nil {
 			return fmt.Errorf("%w: %w", ErrNoAnswer, ended)

@@ -130,7 +130,7 @@ func (t *Task) takeOverGroups() error {
 // takeOverStep adds the received key groups to a step. The step continues from the lowest event time of all its groups.
 func (t *Task) takeOverStep(s *stage) error {
 	if slices.ContainsFunc(t.move.received, func(h message.Handover) bool { return h.Steps[s.index].IsPartial }) {
-		s.isPartial, s.stageServer = true, stageServer{isUnavailable: true}
+		s.isPartial, s.isUnavailable, s.isSealed = true, true, false
 	}
 	var arriving []*state.Detached
 	reopens := t.isOpen && !t.canAttach(s)

@@ -26,7 +26,8 @@ func New(env *Environment, a *plan.Assignment, id message.TaskID, stop <-chan st
 	t.questions.waiting = make(chan *question, maxQuestions)
 	t.setGroups(members.Groups(members.Index(id.Number)))
 	t.chain.task, t.mayFollow = t, env.Plan.Graph.MayFollow(v.Steps[0])
-	t.checkpoints.task = t
+	t.checkpoints.task, t.served.task = t, t
+	t.Outlets = newOutlets(env, v)
 	t.turns = turns{turn: turn{env: env, meter: t.Meter, stop: stop}}
 	return t
 }
@@ -89,7 +90,7 @@ func (t *Task) newStage(step *plan.Step) *stage {
 	}
 	s.calls, s.fill = t.firstCalls(step.Name), t.planFill(s)
 	s.stageCompleteness = t.restoreCompleteness(s)
-	s.isUnavailable = s.isPartial
+	s.isUnavailable, s.outlet = s.isPartial, t.Outlets[step.Name]
 
 	switch {
 	case t.move.joins: // the inputs, or the owners of its key groups, tell the event time

@@ -124,6 +124,7 @@ func (t *Task) switchAssignment(b message.Barrier) error {
 	}
 	t.setGroups(members.Groups(members.Index(t.ID.Number)))
 	t.recordState()
+	t.served.offer()
 	if t.move.awaited > 0 {
 		return t.takeOver() // the state may have arrived before the last barrier
 	}
@@ -191,6 +192,7 @@ func (t *Task) continueInputs() {
 func (t *Task) adopt() error {
 	t.env.SendToLeader(message.AssignmentAdopted{Task: t.ID, Version: t.assignment.Version, Reopened: t.move.reopened})
 	t.move.reopened = false
+	t.served.offer()
 	t.regulator.grant()
 	if t.move.hasNewOutputs {
 		t.move.hasNewOutputs = false

@@ -26,6 +26,9 @@ const startAnew = "give the table another name and start once with -drop-state"
 
 // phrases has the words for each literal argument of [remedy.Say]. The verb %.0s leaves an operand out.
 var phrases = []struct{ inGo, inSQL string }{
+	// Served tables.
+	{"give dataflow.Serve the option dataflow.Listable", "give the view or table the option listable = true"},
+
 	// Changed scripts.
 	{"undo the change, or discard that with -drop-state",
 		"undo the change, choose another -name for new state, or submit once with -drop-state, after which the " +

@@ -14,7 +14,7 @@ type Right int
 const (
 	Probe   Right = iota // ask whether the server is alive and ready; everyone has it
 	View                 // see figures, history and metrics
-	Read                 // look up rows of served tables
+	Read                 // look up and watch rows of served tables
 	Inspect              // see keys, flags, logs, profiles and the texts of errors
 	Records              // tap records and read state
 	Operate              // change jobs and nodes

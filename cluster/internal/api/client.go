@@ -23,6 +23,7 @@ type Client struct {
 	nodev1connect.StatusServiceClient
 	nodev1connect.TierServiceClient
 	nodev1connect.TableServiceClient
+	nodev1connect.TableWatchClient
 	nodev1connect.ConsoleServiceClient
 	nodev1connect.InspectServiceClient
 	nodev1alphaconnect.SourceServiceClient
@@ -41,6 +42,7 @@ func NewClient(c *http.Client, url string, options ...connect.ClientOption) Clie
 		nodev1connect.NewStatusServiceClient(c, url, options...),
 		nodev1connect.NewTierServiceClient(c, url, options...),
 		nodev1connect.NewTableServiceClient(c, url, options...),
+		nodev1connect.NewTableWatchClient(c, url, options...),
 		nodev1connect.NewConsoleServiceClient(c, url, options...),
 		nodev1connect.NewInspectServiceClient(c, url, options...),
 		nodev1alphaconnect.NewSourceServiceClient(c, url, options...),

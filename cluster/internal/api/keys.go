@@ -6,6 +6,9 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"unicode/utf8"
+
+	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
 // withEscapedKeys escapes the key in the path of a lookup before it calls h. An [http.ServeMux] would redirect a path
@@ -41,12 +44,13 @@ func cutKey(path string) (route, key string, ok bool) {
 	return "/" + strings.Join(names, "/"), unescape(path), true
 }
 
-// isTableRoute reports whether the segments of a path are tables/NAME or jobs/JOB/tables/NAME.
+// isTableRoute reports whether the segments of a path are tables/NAME or watch/NAME, or the same below
+// jobs/JOB.
 func isTableRoute(names []string) bool {
 	if len(names) == 4 && names[0] == "jobs" {
 		names = names[2:]
 	}
-	return len(names) == 2 && names[0] == "tables"
+	return len(names) == 2 && (names[0] == "tables" || names[0] == "watch")
 }
 
 // rawPath returns a path as the client has sent it. [url.URL.EscapedPath] turns each %2F into a slash if the client has
@@ -67,19 +71,28 @@ func unescape(path string) string {
 	return plain
 }
 
-// keyOf returns the key of a lookup: the rest of its path, or the parameter key if the path ends with the table.
-func keyOf(req *http.Request) (string, error) {
-	if key := req.PathValue("key"); key != "" {
-		return key, nil
-	}
+var errOneKey = errors.New("a lookup needs one key; ask for /tables/NAME/KEY or /tables/NAME?key=KEY, " +
+	"or for /watch/NAME?once to list a table")
+
+// targetOf returns the job, the table and the key that a URL names. The key is the rest of the path, or the parameter
+// key if the path ends with the table. It may be nil.
+func targetOf(req *http.Request) (*nodev1.WatchTableRequest, error) {
+	q := &nodev1.WatchTableRequest{Name: req.PathValue("name"), Table: req.PathValue("table")}
 	query, err := url.ParseQuery(req.URL.RawQuery)
-	switch keys := query["key"]; {
+	switch key, keys := req.PathValue("key"), query["key"]; {
+	case key != "":
+		q.Key = &key
 	case err != nil:
-		return "", fmt.Errorf("%w; percent-encode the key", err)
+		return nil, fmt.Errorf("%w; percent-encode the key", err)
+	case len(keys) > 1:
+		return nil, errors.New("the URL has several keys; make a request for each")
 	case len(keys) == 1:
-		return keys[0], nil
-	case len(keys) == 0 && strings.HasSuffix(rawPath(req.URL), "/"):
-		return "", nil
+		q.Key = &keys[0]
+	case strings.HasSuffix(rawPath(req.URL), "/"):
+		q.Key = &key
 	}
-	return "", errors.New("a lookup needs one key; ask for /tables/NAME/KEY or /tables/NAME?key=KEY")
+	if !utf8.ValidString(q.Name) || !utf8.ValidString(q.Table) || !utf8.ValidString(q.GetKey()) {
+		return nil, errors.New("the URL is not UTF-8")
+	}
+	return q, nil
 }

@@ -70,10 +70,13 @@ func (t timedWriter) Write(b []byte) (int, error) {
 }
 
 // Flush implements [http.Flusher].
-func (t timedWriter) Flush() {
+func (t timedWriter) Flush() { _ = t.FlushError() } // the next write fails, too
+
+// FlushError is for [http.ResponseController].
+func (t timedWriter) FlushError() error {
 	t.setDeadline()
 	defer t.clearDeadline()
-	_ = t.control.Flush() // the next write fails, too
+	return t.control.Flush()
 }
 
 // Unwrap is for [http.ResponseController].

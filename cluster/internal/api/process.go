@@ -28,6 +28,8 @@ type Process interface {
 	RereadTables(context.Context, *nodev1alpha.RereadTablesRequest) (*nodev1alpha.RereadTablesResponse, error)
 
 	GetRow(context.Context, *nodev1.GetRowRequest) (*nodev1.GetRowResponse, error)
+	// WatchTable opens a stream, which outlasts the context. The caller must close it.
+	WatchTable(context.Context, *nodev1.WatchTableRequest) (TableStream, error)
 
 	// Readiness is the answer to /readyz: nil if all jobs are well, and a node may be lost.
 	Readiness() (warning string, err error)

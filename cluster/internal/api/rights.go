@@ -36,6 +36,10 @@ var rights = map[string]access.Right{
 	"GET /tables/{table}/{key...}":             access.Read,
 	"GET /jobs/{name}/tables/{table}":          access.Read,
 	"GET /jobs/{name}/tables/{table}/{key...}": access.Read,
+	"GET /watch/{table}":                       access.Read,
+	"GET /watch/{table}/{key...}":              access.Read,
+	"GET /jobs/{name}/watch/{table}":           access.Read,
+	"GET /jobs/{name}/watch/{table}/{key...}":  access.Read,
 
 	"AdminService/DeleteCheckpoint": access.Operate,
 	"AdminService/ListCheckpoints":  access.View,
@@ -85,7 +89,8 @@ var rights = map[string]access.Right{
 	"StatusService/GetStatus":   access.View,
 	"StatusService/WatchStatus": access.View,
 
-	"TableService/GetRow": access.Read,
+	"TableService/GetRow":     access.Read,
+	"TableService/WatchTable": access.Read,
 
 	"TierService/ListTiers":      access.Inspect,
 	"TierService/MeasureTier":    access.Operate,
@@ -116,7 +121,7 @@ func (r *router) Handle(pattern string, h http.Handler) {
 		if !permit(w, req, pattern) {
 			return
 		}
-		if isViewer(req.Context()) && rights[pattern] != access.Read { // GetRow hides the errors of lookups
+		if isViewer(req.Context()) && rights[pattern] != access.Read { // tables hide their own errors
 			w = &errorHider{ResponseWriter: w}
 		}
 		h.ServeHTTP(w, req)

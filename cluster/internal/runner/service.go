@@ -188,18 +188,36 @@ func (s service) refuseChange(err error) error {
 
 // GetRow returns the committed row of a key.
 func (s service) GetRow(ctx context.Context, q *nodev1.GetRowRequest) (*nodev1.GetRowResponse, error) {
-	if name := s.name(); q.Name != "" && q.Name != name {
-		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("no job %q; there is %s", q.Name, name))
+	j, err := s.tableReader(q.Name, q.Table)
+	if err != nil {
+		return nil, err
+	}
+	return api.ReadRow(ctx, j, q)
+}
+
+// WatchTable opens the stream of a table.
+func (s service) WatchTable(ctx context.Context, q *nodev1.WatchTableRequest) (api.TableStream, error) {
+	j, err := s.tableReader(q.Name, q.Table)
+	if err != nil {
+		return nil, err
+	}
+	return api.WatchTable(ctx, j, q)
+}
+
+// tableReader returns the job for a request that names a table, and may name a job.
+func (s service) tableReader(name, table string) (api.TableReader, error) {
+	if own := s.name(); name != "" && name != own {
+		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("no job %q; there is %s", name, own))
 	}
 	job, err := s.Job()
 	if err != nil {
 		return nil, connect.NewError(connect.CodeUnavailable, err)
 	}
-	j, ok := job.(api.RowReader)
+	j, ok := job.(api.TableReader)
 	if !ok {
-		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("no table %q", q.Table))
+		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("no table %q", table))
 	}
-	return api.ReadRow(ctx, j, q)
+	return j, nil
 }
 
 // ReadLogs returns the log entries of the job, the oldest first.

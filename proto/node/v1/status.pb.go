@@ -493,7 +493,9 @@ type MemoryBound struct {
 	Disk    int64                `protobuf:"varint,13,opt,name=disk,proto3" json:"disk,omitempty"`
 	Garbage *MemoryBound_Garbage `protobuf:"bytes,14,opt,name=garbage,proto3" json:"garbage,omitempty"`
 	// For the recovery of a long commit log.
-	Log           int64 `protobuf:"varint,15,opt,name=log,proto3" json:"log,omitempty"`
+	Log int64 `protobuf:"varint,15,opt,name=log,proto3" json:"log,omitempty"`
+	// The most for clients that watch served tables. With a goal it is part of state, and otherwise counts like state.
+	Watchers      int64 `protobuf:"varint,16,opt,name=watchers,proto3" json:"watchers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -629,6 +631,13 @@ func (x *MemoryBound) GetGarbage() *MemoryBound_Garbage {
 func (x *MemoryBound) GetLog() int64 {
 	if x != nil {
 		return x.Log
+	}
+	return 0
+}
+
+func (x *MemoryBound) GetWatchers() int64 {
+	if x != nil {
+		return x.Watchers
 	}
 	return 0
 }
@@ -1514,7 +1523,7 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\bPosition\x12\x12\n" +
 	"\x04file\x18\x01 \x01(\tR\x04file\x12\x12\n" +
 	"\x04line\x18\x02 \x01(\x03R\x04line\x12\x16\n" +
-	"\x06column\x18\x03 \x01(\x03R\x06column\"\xe9\x03\n" +
+	"\x06column\x18\x03 \x01(\x03R\x06column\"\x85\x04\n" +
 	"\vMemoryBound\x12\x1a\n" +
 	"\bchannels\x18\x01 \x01(\x03R\bchannels\x12\x1b\n" +
 	"\tin_flight\x18\x02 \x01(\x03R\binFlight\x12\x18\n" +
@@ -1533,7 +1542,8 @@ const file_node_v1_status_proto_rawDesc = "" +
 	"\x06tables\x18\f \x01(\x03R\x06tables\x12\x12\n" +
 	"\x04disk\x18\r \x01(\x03R\x04disk\x126\n" +
 	"\agarbage\x18\x0e \x01(\v2\x1c.node.v1.MemoryBound.GarbageR\agarbage\x12\x10\n" +
-	"\x03log\x18\x0f \x01(\x03R\x03log\x1aG\n" +
+	"\x03log\x18\x0f \x01(\x03R\x03log\x12\x1a\n" +
+	"\bwatchers\x18\x10 \x01(\x03R\bwatchers\x1aG\n" +
 	"\aGarbage\x12\x16\n" +
 	"\x06factor\x18\x01 \x01(\x01R\x06factor\x12\x14\n" +
 	"\x05share\x18\x02 \x01(\x03R\x05share\x12\x0e\n" +

@@ -147,6 +147,249 @@ func (x *GetRowResponse) GetCheckpoint() uint64 {
 	return 0
 }
 
+type WatchTableRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The job; empty for the only one that serves the table.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The name of the step that serves the table.
+	Table string `protobuf:"bytes,2,opt,name=table,proto3" json:"table,omitempty"`
+	// The key to watch, as in GetRowRequest. Without it the whole table is watched.
+	Key *string `protobuf:"bytes,3,opt,name=key,proto3,oneof" json:"key,omitempty"`
+	// Whether the stream ends after the first update with a commit.
+	Once          bool `protobuf:"varint,4,opt,name=once,proto3" json:"once,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchTableRequest) Reset() {
+	*x = WatchTableRequest{}
+	mi := &file_node_v1_table_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchTableRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchTableRequest) ProtoMessage() {}
+
+func (x *WatchTableRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_table_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchTableRequest.ProtoReflect.Descriptor instead.
+func (*WatchTableRequest) Descriptor() ([]byte, []int) {
+	return file_node_v1_table_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *WatchTableRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *WatchTableRequest) GetTable() string {
+	if x != nil {
+		return x.Table
+	}
+	return ""
+}
+
+func (x *WatchTableRequest) GetKey() string {
+	if x != nil && x.Key != nil {
+		return *x.Key
+	}
+	return ""
+}
+
+func (x *WatchTableRequest) GetOnce() bool {
+	if x != nil {
+		return x.Once
+	}
+	return false
+}
+
+type WatchTableResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The next updates, in order. A message without any keeps the stream alive.
+	Updates       []*TableUpdate `protobuf:"bytes,1,rep,name=updates,proto3" json:"updates,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchTableResponse) Reset() {
+	*x = WatchTableResponse{}
+	mi := &file_node_v1_table_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchTableResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchTableResponse) ProtoMessage() {}
+
+func (x *WatchTableResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_table_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchTableResponse.ProtoReflect.Descriptor instead.
+func (*WatchTableResponse) Descriptor() ([]byte, []int) {
+	return file_node_v1_table_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *WatchTableResponse) GetUpdates() []*TableUpdate {
+	if x != nil {
+		return x.Updates
+	}
+	return nil
+}
+
+// A TableUpdate is a step in the stream of a table. A client applies its fields in their order.
+type TableUpdate struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The client drops its copy of the table. The first update says so, and a later one may, as after a restart.
+	Start   bool         `protobuf:"varint,1,opt,name=start,proto3" json:"start,omitempty"`
+	Changes []*RowChange `protobuf:"bytes,2,rep,name=changes,proto3" json:"changes,omitempty"`
+	// If it is not 0, the copy is now the table at this commit. Otherwise the copy is incomplete.
+	Commit        uint64 `protobuf:"varint,3,opt,name=commit,proto3" json:"commit,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TableUpdate) Reset() {
+	*x = TableUpdate{}
+	mi := &file_node_v1_table_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TableUpdate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TableUpdate) ProtoMessage() {}
+
+func (x *TableUpdate) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_table_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TableUpdate.ProtoReflect.Descriptor instead.
+func (*TableUpdate) Descriptor() ([]byte, []int) {
+	return file_node_v1_table_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *TableUpdate) GetStart() bool {
+	if x != nil {
+		return x.Start
+	}
+	return false
+}
+
+func (x *TableUpdate) GetChanges() []*RowChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *TableUpdate) GetCommit() uint64 {
+	if x != nil {
+		return x.Commit
+	}
+	return 0
+}
+
+// A RowChange sets or deletes the row of a key. A deleted key may have had no row in the client's copy.
+type RowChange struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in GetRowRequest.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// The row as JSON; empty for a deletion.
+	Json          string `protobuf:"bytes,2,opt,name=json,proto3" json:"json,omitempty"`
+	Deleted       bool   `protobuf:"varint,3,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RowChange) Reset() {
+	*x = RowChange{}
+	mi := &file_node_v1_table_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RowChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RowChange) ProtoMessage() {}
+
+func (x *RowChange) ProtoReflect() protoreflect.Message {
+	mi := &file_node_v1_table_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RowChange.ProtoReflect.Descriptor instead.
+func (*RowChange) Descriptor() ([]byte, []int) {
+	return file_node_v1_table_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *RowChange) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *RowChange) GetJson() string {
+	if x != nil {
+		return x.Json
+	}
+	return ""
+}
+
+func (x *RowChange) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
 var File_node_v1_table_proto protoreflect.FileDescriptor
 
 const file_node_v1_table_proto_rawDesc = "" +
@@ -161,9 +404,27 @@ const file_node_v1_table_proto_rawDesc = "" +
 	"\x04json\x18\x02 \x01(\tR\x04json\x12\x1e\n" +
 	"\n" +
 	"checkpoint\x18\x03 \x01(\x04R\n" +
-	"checkpoint2I\n" +
+	"checkpoint\"p\n" +
+	"\x11WatchTableRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05table\x18\x02 \x01(\tR\x05table\x12\x15\n" +
+	"\x03key\x18\x03 \x01(\tH\x00R\x03key\x88\x01\x01\x12\x12\n" +
+	"\x04once\x18\x04 \x01(\bR\x04onceB\x06\n" +
+	"\x04_key\"D\n" +
+	"\x12WatchTableResponse\x12.\n" +
+	"\aupdates\x18\x01 \x03(\v2\x14.node.v1.TableUpdateR\aupdates\"i\n" +
+	"\vTableUpdate\x12\x14\n" +
+	"\x05start\x18\x01 \x01(\bR\x05start\x12,\n" +
+	"\achanges\x18\x02 \x03(\v2\x12.node.v1.RowChangeR\achanges\x12\x16\n" +
+	"\x06commit\x18\x03 \x01(\x04R\x06commit\"K\n" +
+	"\tRowChange\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
+	"\x04json\x18\x02 \x01(\tR\x04json\x12\x18\n" +
+	"\adeleted\x18\x03 \x01(\bR\adeleted2\x92\x01\n" +
 	"\fTableService\x129\n" +
-	"\x06GetRow\x12\x16.node.v1.GetRowRequest\x1a\x17.node.v1.GetRowResponseB8Z6github.com/flyball-stream/flyball/proto/node/v1;nodev1b\x06proto3"
+	"\x06GetRow\x12\x16.node.v1.GetRowRequest\x1a\x17.node.v1.GetRowResponse\x12G\n" +
+	"\n" +
+	"WatchTable\x12\x1a.node.v1.WatchTableRequest\x1a\x1b.node.v1.WatchTableResponse0\x01B8Z6github.com/flyball-stream/flyball/proto/node/v1;nodev1b\x06proto3"
 
 var (
 	file_node_v1_table_proto_rawDescOnce sync.Once
@@ -177,19 +438,27 @@ func file_node_v1_table_proto_rawDescGZIP() []byte {
 	return file_node_v1_table_proto_rawDescData
 }
 
-var file_node_v1_table_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_node_v1_table_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_node_v1_table_proto_goTypes = []any{
-	(*GetRowRequest)(nil),  // 0: node.v1.GetRowRequest
-	(*GetRowResponse)(nil), // 1: node.v1.GetRowResponse
+	(*GetRowRequest)(nil),      // 0: node.v1.GetRowRequest
+	(*GetRowResponse)(nil),     // 1: node.v1.GetRowResponse
+	(*WatchTableRequest)(nil),  // 2: node.v1.WatchTableRequest
+	(*WatchTableResponse)(nil), // 3: node.v1.WatchTableResponse
+	(*TableUpdate)(nil),        // 4: node.v1.TableUpdate
+	(*RowChange)(nil),          // 5: node.v1.RowChange
 }
 var file_node_v1_table_proto_depIdxs = []int32{
-	0, // 0: node.v1.TableService.GetRow:input_type -> node.v1.GetRowRequest
-	1, // 1: node.v1.TableService.GetRow:output_type -> node.v1.GetRowResponse
-	1, // [1:2] is the sub-list for method output_type
-	0, // [0:1] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	4, // 0: node.v1.WatchTableResponse.updates:type_name -> node.v1.TableUpdate
+	5, // 1: node.v1.TableUpdate.changes:type_name -> node.v1.RowChange
+	0, // 2: node.v1.TableService.GetRow:input_type -> node.v1.GetRowRequest
+	2, // 3: node.v1.TableService.WatchTable:input_type -> node.v1.WatchTableRequest
+	1, // 4: node.v1.TableService.GetRow:output_type -> node.v1.GetRowResponse
+	3, // 5: node.v1.TableService.WatchTable:output_type -> node.v1.WatchTableResponse
+	4, // [4:6] is the sub-list for method output_type
+	2, // [2:4] is the sub-list for method input_type
+	2, // [2:2] is the sub-list for extension type_name
+	2, // [2:2] is the sub-list for extension extendee
+	0, // [0:2] is the sub-list for field type_name
 }
 
 func init() { file_node_v1_table_proto_init() }
@@ -197,13 +466,14 @@ func file_node_v1_table_proto_init() {
 	if File_node_v1_table_proto != nil {
 		return
 	}
+	file_node_v1_table_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_v1_table_proto_rawDesc), len(file_node_v1_table_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

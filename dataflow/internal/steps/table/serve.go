@@ -32,7 +32,8 @@ type server struct {
 	hasher                  *codec.Hasher
 	count                   func(name string, n int)
 
-	rows *state.Table
+	backend *state.Backend
+	rows    *state.Table
 	// These have the values that rows had before their first change in some period, each a row[string] of its encoding.
 	sealed *state.Table // between the committed checkpoint and the latest barrier
 	open   *state.Table // since the latest barrier
@@ -66,7 +67,7 @@ func (s *server) openEarlier(b *state.Backend, name string) (*state.Table, error
 }
 
 func (s *server) Open(rt *operator.Runtime) (err error) {
-	s.count, s.isPartial = rt.Count, rt.IsPartial
+	s.backend, s.count, s.isPartial = rt.State, rt.Count, rt.IsPartial
 	if err = s.OpenState(rt.State); err != nil {
 		return err
 	}

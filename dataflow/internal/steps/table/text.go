@@ -65,6 +65,34 @@ func (t *Text) ParseKey(text string) (encoded []byte, hash uint64, err error) {
 	return t.encode(key)
 }
 
+// FormatKey is the reverse of ParseKey. It refuses a key whose text would select another one.
+func (t *Text) FormatKey(encoded []byte) (string, error) {
+	key, err := t.DecodeKey(encoded)
+	if err != nil {
+		return "", err
+	}
+	text, err := keytext.Format(key.Addr())
+	if isPlain := key.Kind() == reflect.String || key.CanInt(); err != nil || isPlain && key.Addr().NumMethod() == 0 {
+		return text, err
+	}
+	parsed := reflect.New(key.Type())
+	if err := keytext.Parse(text, parsed, key.Type()); err != nil {
+		return "", err
+	}
+	if !t.keyType.Equal(parsed.UnsafePointer(), key.Addr().UnsafePointer()) {
+		return "", fmt.Errorf("the text %.100q has only a part of a key of type %v; export all its fields, or give it "+
+			"the methods MarshalText and UnmarshalText", text, key.Type())
+	}
+	return text, nil
+}
+
+// DecodeKey returns an encoded key as a value.
+func (t *Text) DecodeKey(encoded []byte) (reflect.Value, error) {
+	key := reflect.New(t.keyType.Reflect())
+	_, err := t.keyCodec.Decode(encoded, key.UnsafePointer())
+	return key.Elem(), err
+}
+
 // Types returns the types of keys and rows.
 func (t *Text) Types() (key, row reflect.Type) { return t.keyType.Reflect(), t.row }
 

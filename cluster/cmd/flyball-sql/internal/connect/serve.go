@@ -16,6 +16,9 @@ func (server) Append(_ dataflow.Stream[row], t *connector.Table, _ ...dataflow.O
 }
 
 func (server) Upsert(rows dataflow.Table[row, row], t *connector.Table, opts ...dataflow.Option) error {
+	if t.Options.Bool("listable", false) {
+		opts = append(opts, dataflow.Listable())
+	}
 	dataflow.Serve(rows, t.Step, append(opts, func(s *plan.Step) {
 		s.Served = rowText{s.Served, t, rowformat.JSONEncoder(t)}
 	})...)
@@ -35,6 +38,14 @@ func (r rowText) ParseKey(text string) (encoded []byte, hash uint64, err error) 
 		return nil, 0, err
 	}
 	return r.EncodeKey(key)
+}
+
+func (r rowText) FormatKey(encoded []byte) (string, error) {
+	v, err := r.DecodeKey(encoded)
+	if err != nil {
+		return "", err
+	}
+	return string(rowformat.FormatKey(r.table, v.Interface().(row))), nil
 }
 
 func (r rowText) JSON(encoded []byte) ([]byte, error) {

@@ -1,0 +1,58 @@
+package feed
+
+import (
+	"context"
+
+	"github.com/flyball-stream/flyball/actors/message"
+)
+
+// A listing reads the rows of a topic from its tasks, one page after the other.
+type listing struct {
+	topic  *topic
+	source int    // that has the next page of the whole table
+	from   uint64 // the place of that page
+}
+
+// A page has rows as a commit has them.
+type page struct {
+	commit uint64
+	chunks []*Changes
+	isLast bool
+}
+
+// next returns the next page. It returns nil if ctx or the task's subscription has ended, and may then be called again.
+func (l *listing) next(ctx context.Context) *page {
+	f, key := l.topic.feed, l.topic.key
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(f.ctx, cancel)()
+	if key != nil {
+		l.source = f.ownerOf(key)
+	} else {
+		select {
+		case f.turn <- struct{}{}:
+			defer func() { <-f.turn }()
+		case <-ctx.Done():
+			return nil
+		}
+	}
+
+	s := f.sources[l.source]
+	f.hub.mu.Lock()
+	q := message.ReadPage{
+		Subscription: s.Subscription, Interest: f.interestIn(l.source), Key: key, From: l.from, Limit: f.hub.pageBytes(),
+	}
+	f.hub.mu.Unlock()
+	answer, _ := f.hub.job.Ask(ctx, s.host, q) // a host that is lost ends the attempt
+	a, _ := answer.(message.Page)
+	if !a.IsAnswered {
+		return nil
+	}
+
+	if l.from = a.Next; a.Next == 0 {
+		l.source++
+	}
+	p := &page{commit: a.Checkpoint, isLast: key != nil || l.source == len(f.sources)}
+	p.chunks, _ = encode(f.step.Served, a.Rows)
+	return p
+}
