@@ -234,16 +234,18 @@ func TestStandby(t *testing.T) {
 
 		_, rowErr := standby.Row(t.Context(), "totals", int64(0), new(total))
 		_, saveErr := standby.Savepoint(t.Context(), "x")
-		for _, err := range []error{rowErr, saveErr, standby.Drain(t.Context())} {
+		watchErr := firstError(standby.WatchKey[int64, total](t.Context(), "totals", 0))
+		for _, err := range []error{rowErr, watchErr, saveErr, standby.Drain(t.Context())} {
 			if !errors.Is(err, cluster.ErrStandby) || !strings.Contains(err.Error(), leader.Status().Leader+" leads") {
 				t.Errorf("got %v, want an error that names the leader", err)
 			}
 		}
-		if !errors.Is(rowErr, cluster.ErrUnavailable) {
-			t.Errorf("Row: got %v, want ErrUnavailable", rowErr)
+		if !errors.Is(rowErr, cluster.ErrUnavailable) || !errors.Is(watchErr, cluster.ErrUnavailable) {
+			t.Errorf("got %v and %v, want ErrUnavailable", rowErr, watchErr)
 		}
 		for request, want := range map[string]int{
-			"GET /readyz": 200, "GET /healthz": 200, "GET /why": 200, "GET /metrics": 200, "GET /tables/totals/0": 503,
+			"GET /watch/totals/0": 503,
+			"GET /readyz":         200, "GET /healthz": 200, "GET /why": 200, "GET /metrics": 200, "GET /tables/totals/0": 503,
 		} {
 			if got := ask(standby.Handler(), request); got.Code != want {
 				t.Errorf("%s: got %d %s, want %d", request, got.Code, got.Body, want)

@@ -146,6 +146,17 @@ func ExampleServe() {
 	// [price]
 }
 
+// Clients may list and watch all prices at /watch/price.
+func ExampleListable() {
+	f := dataflow.Define("prices", dataflow.ExactlyOnce, func(g *dataflow.Graph, _ struct{}) {
+		dataflow.Serve(centsOf(g, price{"pen", 120}), "price", dataflow.Listable())
+	})
+	g, err := f.Build(f.Params())
+	fmt.Println(g.ServedTables(), err)
+	// Output:
+	// [price] <nil>
+}
+
 // The sink "out" keeps a copy of the table, so it must not get the rows of a load one by one.
 func ExamplePublish() {
 	dataflowtest.RunExample(func(g *dataflow.Graph) {

@@ -46,7 +46,7 @@ type RowText interface {
 	ParseKey(text string) (key []byte, hash uint64, err error)
 	// FormatKey is the reverse of ParseKey.
 	FormatKey(key []byte) (string, error)
-	// JSON returns an encoded row as JSON.
+	// JSON returns an encoded row as JSON, in one line.
 	JSON(row []byte) ([]byte, error)
 	// Types returns the types of keys and rows.
 	Types() (key, row reflect.Type)

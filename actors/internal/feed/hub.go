@@ -150,9 +150,7 @@ func (h *Hub) detach(w *Watcher) {
 	}
 	w.topic = nil
 	delete(t.watchers, w)
-	if w.cursor == t.first {
-		h.backlog -= t.trim()
-	}
+	h.backlog -= t.trim()
 	if len(t.watchers) == 0 {
 		t.feed.endTopic(t, errClosed)
 	}

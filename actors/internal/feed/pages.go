@@ -15,9 +15,9 @@ type listing struct {
 
 // A page has rows as a commit has them.
 type page struct {
-	commit uint64
-	chunks []*Changes
-	isLast bool
+	commit          uint64
+	chunks          []*Changes
+	isFirst, isLast bool
 }
 
 // next returns the next page. It returns nil if ctx or the task's subscription has ended, and may then be called again.
@@ -49,10 +49,11 @@ func (l *listing) next(ctx context.Context) *page {
 		return nil
 	}
 
-	if l.from = a.Next; a.Next == 0 {
+	p := &page{commit: a.Checkpoint, isFirst: key != nil || l.source == 0 && l.from == 0}
+	if l.from = a.Next; l.from == 0 {
 		l.source++
 	}
-	p := &page{commit: a.Checkpoint, isLast: key != nil || l.source == len(f.sources)}
+	p.isLast = key != nil || l.source == len(f.sources)
 	p.chunks, _ = encode(f.step.Served, a.Rows)
 	return p
 }

@@ -1,8 +1,6 @@
 package feed
 
 import (
-	"bytes"
-	"encoding/json"
 	"encoding/json/jsontext"
 	"fmt"
 	"slices"
@@ -67,11 +65,6 @@ func addTexts(text operator.RowText, all []Change) (err error) {
 			continue
 		}
 		row, err := text.JSON(c.Row)
-		if err == nil && bytes.ContainsAny(row, "\r\n") { // as a column of the type json may have
-			var line bytes.Buffer
-			err = json.Compact(&line, row)
-			row = line.Bytes()
-		}
 		if err != nil {
 			return fmt.Errorf("the row of key %.100q has no JSON: %w", c.KeyText, err)
 		}

@@ -194,14 +194,14 @@ func (w *Watcher) takeChanges(upTo uint64) (updates []Update) {
 // takePage returns the changes that precede the page, or else the page if its place has come. The caller holds the lock.
 func (w *Watcher) takePage() (updates []Update) {
 	t, p := w.topic, w.page
-	if p.isLast && p.commit == 0 { // the table is empty, and the mark needs a commit
-		p.commit = t.feed.position
-	}
 	precedes := func() bool { return w.cursor < t.next() && t.entry(w.cursor).commit <= p.commit }
-	for w.isNew && precedes() { // the pages will have these changes
+	for p.isFirst && precedes() { // all pages will have these changes
 		w.cursor++
 	}
 	w.granted = max(w.granted, w.cursor)
+	if p.isLast && p.commit == 0 { // the table is empty, and the mark needs a commit
+		p.commit, p.isFirst = t.feed.position, false
+	}
 	if precedes() {
 		return w.takeChanges(p.commit)
 	}

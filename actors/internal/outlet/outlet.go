@@ -58,7 +58,8 @@ func New(c env.Clock) *Outlet { return &Outlet{clock: c} }
 func (o *Outlet) Offer(offer Offer) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.offer = offer; !offer.IsOpen {
+	o.offer = offer
+	if !offer.IsOpen {
 		o.end()
 	}
 }

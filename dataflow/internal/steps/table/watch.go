@@ -63,7 +63,8 @@ func (s *server) Page(groups []int, from uint64, limit int) (rows []operator.Ser
 			}
 			section := state.SectionAt(first, keys, max(s.rows.GroupLen(g), s.sealed.GroupLen(g), s.open.GroupLen(g)))
 			l.addSection(g, section)
-			if first = section.Last + 1; section.IsLast() {
+			first = section.Last + 1
+			if section.IsLast() {
 				i++
 			}
 		}

@@ -1,3 +1,5 @@
+// Package nodev1connect has the clients and the handlers of the node API. All but [TableWatchClient] are generated from
+// the schemas in proto/node/v1.
 package nodev1connect
 
 import (

@@ -1,6 +1,9 @@
 package connect
 
 import (
+	"fmt"
+	"strings"
+
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
@@ -45,7 +48,16 @@ func (r rowText) FormatKey(encoded []byte) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return string(rowformat.FormatKey(r.table, v.Interface().(row))), nil
+	key := v.Interface().(row)
+	text := string(rowformat.FormatKey(r.table, key))
+	if !strings.Contains(text, `\N`) {
+		return text, nil
+	}
+	if parsed, err := rowformat.ParseExactKey(r.table, text); err != nil || parsed != key {
+		return "", fmt.Errorf(`%.100q has a value \N, which stands for NULL in keys; replace it in the query, as `+
+			`nullif(column, '\N') does`, text)
+	}
+	return text, nil
 }
 
 func (r rowText) JSON(encoded []byte) ([]byte, error) {
