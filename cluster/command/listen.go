@@ -38,6 +38,9 @@ func (a *app) listen(r *runner.Runner, guard access.Guard) (closeServer func(), 
 	say("console and status at http://%s/", server.Address)
 	for _, name := range tables {
 		say("table %s at http://%s/tables/%s/KEY", name, l.Addr(), url.PathEscape(name))
+		if r.Plan.Graph.Step(name).IsListable {
+			say("its rows and changes at http://%s/watch/%s", l.Addr(), url.PathEscape(name))
+		}
 	}
 	a.warn(r.StaleTables()...)
 	if guard.IsOpen() && !access.IsLoopback(l.Addr().String()) {

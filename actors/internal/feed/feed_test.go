@@ -241,3 +241,18 @@ func TestFeedAgainstModel(t *testing.T) {
 		t.Errorf("watchers have seen %d commits", seen)
 	}
 }
+
+// A task may still have the changes that an earlier topic wanted, and lack those between the two topics.
+func TestTopicIgnoresOlderInterest(t *testing.T) {
+	f := newFeed(NewHub(&model{}, env.NewClock(), nil), &plan.Step{})
+	defer f.cancel()
+	earlier := f.topicOf(nil)
+	f.endTopic(earlier, errClosed)
+	later := f.topicOf(nil)
+	rows := []operator.ServedRow{{Key: []byte{1}}}
+	for version, want := range map[uint64]int{earlier.version: 0, later.version: 1} {
+		if got := f.divide(1, []message.Commit{{Checkpoint: 1, Version: version, Whole: rows}}); len(got) != want {
+			t.Errorf("changes of version %d reach %d topics, want %d", version, len(got), want)
+		}
+	}
+}

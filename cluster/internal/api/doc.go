@@ -10,6 +10,9 @@
 //	go s.Serve(listener)
 //	defer s.Close()
 //
+// Streams of served tables come from a [TableStream], and leave as server-sent events or as messages of the
+// TableService.
+//
 // A request's header and body must each arrive within 5 seconds. A client that reads nothing for a minute is
 // disconnected. Cross-origin POSTs are refused. Bytes of keys and errors that are not UTF-8 appear as \xNN.
 //

@@ -29,7 +29,7 @@ func tables(rows []row) string {
 	return table(long) + "\n" + table(short)
 }
 
-// table returns the rows in Markdown, as docs/background/results.md has them. The first row has the costs of the
+// table returns the rows in Markdown, as the results have them. The first row has the costs of the
 // generators. They are taken off for the column "without generators", unless they are half of the cost or more: the
 // difference of two similar results would be noise.
 func table(rows []row) string {

@@ -15,9 +15,14 @@ type section struct {
 	digest      func(report string) string
 }
 
+// further names the sections that are not in the manual.
+var further = []string{
+	"flink", "sql", "dbsp-more", "joins", "governor-cluster", "replica", "tune", "tune-simulated", "tiers",
+}
+
 // page returns the path of the page that has the section's part.
 func (s section) page() string {
-	if slices.Contains([]string{"dbsp-more", "joins", "tiers"}, s.name) {
+	if slices.Contains(further, s.name) {
 		return "test/measure/results/README.md"
 	}
 	return "docs/background/results.md"

@@ -1,5 +1,5 @@
 // Command tune compares the tuner with other ways to choose settings, in the simulator and on the engine.
-// docs/background/results.md has the method and the results.
+// test/measure/results/README.md has the method and the results.
 //
 //	bin/measure/tune -section simulated -seeds 1000
 //	bin/measure/tune -section live -runs 3
