@@ -111,7 +111,8 @@ func (c *ringCopy) apply(u ringUpdate) {
 		if _, has := c.rows[change.Key]; has && c.marks < c.starts {
 			c.changedInLists++
 		}
-		if c.rows[change.Key] = change.Row.Number; change.Deleted {
+		c.rows[change.Key] = change.Row.Number
+		if change.Deleted {
 			delete(c.rows, change.Key)
 		}
 	}
@@ -204,7 +205,7 @@ func TestWatchThroughRestartToTheEnd(t *testing.T) {
 		c := &ringCopy{ring: p, t: t}
 		var end error
 		for u, err := range watchRing(t, job) {
-			if end = err; err == nil {
+			if end = err; end == nil {
 				c.apply(u)
 			}
 			if c.marks == 1 && u.Commit != 0 {
@@ -301,7 +302,8 @@ func TestWatchRefusals(t *testing.T) {
 		for _, end = range job.Watch[int64, ringRow](ctx, "ring") {
 			cancel()
 		}
-		if cancel(); end != context.Canceled {
+		cancel()
+		if end != context.Canceled {
 			t.Errorf("a canceled stream ends with %v", end)
 		}
 		stop()
@@ -612,7 +614,8 @@ func TestWatchOfLargeCommits(t *testing.T) {
 		go func() {
 			starts, updates := 0, 0
 			for u := range job.WatchKey[int64, ringRow](t.Context(), "ring", 1) {
-				if updates++; u.Start {
+				updates++
+				if u.Start {
 					starts++
 				}
 				if updates == 4 {

@@ -112,7 +112,7 @@
 //   - [JoinBy] joins two tables on a foreign key.
 //   - [JoinOn] does so if the foreign key depends on the row's key.
 //   - [Rank] keeps the first n rows of each group.
-//   - [Serve] lets clients look up rows over HTTP.
+//   - [Serve] lets clients look up and watch rows over HTTP, and with [Listable] list them.
 //   - [Publish] gives your own sink only the complete results of a table.
 //
 // # Event time and order

@@ -32,7 +32,7 @@ func (h watching) Attempt(step string) (a feed.Attempt, ok bool) {
 
 // Limits implements [feed.Job].
 func (h watching) Limits() memory.WatchLimits {
-	bound := &memory.Bound{Watchers: memory.MaxWatchBytes} // the first commit cuts off those that are too many
+	bound := &memory.Bound{Watchers: memory.MaxWatchBytes} // the first commit cuts off any excess
 	if d := h.deployment(); d != nil {
 		bound = &d.env.Bound
 	}

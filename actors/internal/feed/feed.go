@@ -154,7 +154,7 @@ func (f *feed) limitOfTask(tasks int) int {
 	return f.hub.job.Limits().Commit / max(1, len(f.hub.feeds)) / tasks
 }
 
-// readCommits waits for the commits after the feed's position, and publishes those that all tasks have reported. Told
+// readCommits waits for the commits after the feed's position, and publishes each that all tasks have reported. Told
 // is the version of the interest that the tasks have.
 func (f *feed) readCommits(ctx context.Context, told uint64) (version uint64, ok bool) {
 	f.hub.mu.Lock()
@@ -286,7 +286,7 @@ func (f *feed) deliver(t *topic, commit uint64, chunks []*Changes) {
 	}
 }
 
-// topicOf returns the topic of a key, or that of the whole table for nil. The caller holds the lock.
+// topicOf returns the topic of a key, or of the whole table for nil. The caller holds the lock.
 func (f *feed) topicOf(key *operator.ServedKey) *topic {
 	t := f.whole
 	if key != nil {
@@ -306,7 +306,7 @@ func (f *feed) topicOf(key *operator.ServedKey) *topic {
 	return t
 }
 
-// endTopic ends a topic, which may be nil. Its watchers still read what it has. The caller holds the lock.
+// endTopic ends a topic, which may be nil. Its watchers still read its log. The caller holds the lock.
 func (f *feed) endTopic(t *topic, why error) {
 	if t == nil || t.end != nil {
 		return

@@ -46,7 +46,7 @@ func (m *model) intN(n int) int {
 	return m.r.IntN(n)
 }
 
-// pause waits for a time that is mostly short, and sometimes that of several commits.
+// pause waits for a time that is mostly short, and sometimes spans several commits.
 func (m *model) pause() {
 	env.Wait(m.ctx, time.Duration(m.intN(1+40*(m.intN(5)/4)))*time.Millisecond)
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
-// A Job is what a [Hub] needs of the job that its process leads. Any goroutine may call its methods.
+// A Job connects a [Hub] to the job that its process leads. Any goroutine may call its methods.
 type Job interface {
 	// Attempt returns the running attempt, with the tasks of a step. It reports false if there is none.
 	Attempt(step string) (Attempt, bool)
@@ -86,7 +86,7 @@ func NewHub(j Job, c env.Clock, log *slog.Logger) *Hub {
 	return h
 }
 
-// A Request says what to watch.
+// A Request names the table or the key to watch.
 type Request struct {
 	Step *plan.Step
 	Key  *operator.ServedKey // nil for the whole table
@@ -235,6 +235,6 @@ func (h *Hub) report(w *Watcher, counter string, why error) {
 	h.job.Count(w.Step.Name, counter)
 	if now := h.clock.Mono(); now >= h.warnAt {
 		h.warnAt = now + int64(warningPause)
-		go h.log.Warn("a watcher is disconnected", "table", w.Step.Name, "why", why) // a log may block
+		go h.log.Warn("a watcher is refused or disconnected", "table", w.Step.Name, "why", why) // a log may block
 	}
 }

@@ -21,7 +21,7 @@ type pacer struct {
 const (
 	// A turn takes about this much CPU time, and this much more for each byte.
 	turnCost, byteCost = 12 * time.Microsecond, time.Nanosecond
-	// cpuShare divides the CPUs to get those that turns may use.
+	// Turns may use one in cpuShare of the CPUs.
 	cpuShare = 8
 	// burst is the time by which turns may be ahead of their pace.
 	burst = 2 * time.Millisecond
@@ -39,7 +39,7 @@ func (p *pacer) request(w *Watcher) {
 	}
 }
 
-// run gives the turns that had to wait.
+// run gives the delayed turns.
 func (p *pacer) run() {
 	for isRunning := true; isRunning; {
 		p.hub.mu.Lock()

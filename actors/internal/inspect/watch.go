@@ -18,7 +18,7 @@ var ErrNotListable = errors.New("not listable")
 const maxWatchedKey = 4 << 10
 
 // Watch returns the stream of a key in a table that the flow serves, or of the whole table if the key is nil. The
-// caller must close it. Besides those of [Inspector.ReadRow], its errors are [ErrNotListable] and [feed.ErrLimit].
+// caller must close it. It fails like [Inspector.ReadRow], or with [ErrNotListable] or [feed.ErrLimit].
 func (x Inspector) Watch(ctx context.Context, table string, key *string) (*feed.Watcher, error) {
 	served, err := x.served(table)
 	switch {

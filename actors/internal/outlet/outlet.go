@@ -36,7 +36,7 @@ type Outlet struct {
 
 	mu      sync.Mutex
 	offer   Offer
-	current *subscription // nil while nobody watches
+	current *subscription // nil without a feed
 }
 
 // A subscription has the changes of all commits after the one that its feed has last confirmed.
