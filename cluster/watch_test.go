@@ -139,7 +139,8 @@ func (c *ringCopy) follow(stream iter.Seq2[ringUpdate, error], until int64) erro
 		if err != nil {
 			return err
 		}
-		if c.apply(u); u.Commit != 0 && c.latest >= until {
+		c.apply(u)
+		if u.Commit != 0 && c.latest >= until {
 			break
 		}
 	}
