@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/dataflow/state"
@@ -149,9 +150,12 @@ func (f *feed) subscribe(ctx context.Context, a Attempt) bool {
 	return ok && !slices.Contains(f.owners, -1)
 }
 
+// maxOfTask bounds the result of limitOfTask. For users, only memory does.
+var maxOfTask = failpoint.NewThreshold("feed.commit-bytes", math.MaxInt)
+
 // limitOfTask returns the bytes of changes that may wait in each of some tasks. The caller holds the lock.
 func (f *feed) limitOfTask(tasks int) int {
-	return f.hub.job.Limits().Commit / max(1, len(f.hub.feeds)) / tasks
+	return min(maxOfTask.Get(), f.hub.job.Limits().Commit/max(1, len(f.hub.feeds))/tasks)
 }
 
 // readCommits waits for the commits after the feed's position, and publishes each that all tasks have reported. Told

@@ -13,6 +13,7 @@ import (
 	"github.com/flyball-stream/flyball/actors/env"
 	"github.com/flyball-stream/flyball/actors/memory"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 )
@@ -166,14 +167,17 @@ func (h *Hub) endListing(w *Watcher) {
 
 // Sizes of a page of rows. The text of a row takes about twice its size in addition.
 const (
-	minPage, maxPage = 2 << 10, 64 << 10
-	pageShare        = 8
+	minPage   = 2 << 10
+	pageShare = 8
 )
+
+// maxPage is the greatest size of a page. It takes precedence over minPage.
+var maxPage = failpoint.NewThreshold("feed.page-bytes", 64<<10)
 
 // pageBytes returns the size of the next page. A watcher holds its page until its client has read it. So pages get
 // smaller as more watchers read them, and their sum stays within the limit. The caller holds the lock.
 func (h *Hub) pageBytes() int {
-	return max(minPage, min(maxPage, h.job.Limits().Pages/pageShare/max(1, h.listing)))
+	return min(maxPage.Get(), max(minPage, h.job.Limits().Pages/pageShare/max(1, h.listing)))
 }
 
 // enforce cuts watchers off until the others are within the limits. The caller holds the lock.

@@ -29,6 +29,9 @@ var table = map[string][]int64{
 
 	"task.encode-slice": {usual, 1, 1, 3},
 
+	"feed.commit-bytes": {usual, usual, usual, 200},
+	"feed.page-bytes":   {usual, 1, 1, 150},
+
 	"lead.max-skip-time": {usual, usual, 7 * second},
 	"lead.moved-entries": {usual, 1, 4},
 
