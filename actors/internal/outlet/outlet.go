@@ -65,39 +65,55 @@ func (o *Outlet) Offer(offer Offer) {
 }
 
 // Commit records a commit. The task calls it before it tells the server.
-func (o *Outlet) Commit(checkpoint uint64, server operator.Server) error {
+//
+// It reads the changes without the lock, because they may be on a disk. An interest that comes meanwhile needs none of
+// them: the task answers its pages later.
+func (o *Outlet) Commit(checkpoint uint64, server operator.Server) (err error) {
+	var c message.Commit
+	s, interest, limit := o.wanted()
+	if s != nil {
+		if c, err = collect(checkpoint, server, interest, limit); err != nil {
+			return err
+		}
+	}
+
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.offer.Checkpoint = checkpoint
-	s := o.current
-	if s == nil {
-		return nil
-	}
-	if s.size > 2*s.limit && len(s.commits) > 1 || o.clock.Mono()-s.renewed > int64(lease) {
-		o.end()
-		return nil
-	}
-	defer s.signal()
-	return s.collect(checkpoint, server)
-}
-
-// collect adds the changes that the feed wants of a commit.
-func (s *subscription) collect(checkpoint uint64, server operator.Server) (err error) {
-	c := message.Commit{Checkpoint: checkpoint, Version: s.interest.Version}
-	if s.interest.IsWhole {
-		var fits bool
-		if c.Whole, fits, err = server.Changes(s.limit - s.size); err != nil {
-			return err
-		}
-		c.IsTooLarge = !fits
-	}
-	if c.Keys, err = server.ChangesOf(s.interest.Keys); err != nil {
-		return err
-	}
 	if c.IsTooLarge || len(c.Whole)+len(c.Keys) > 0 {
 		s.commits, s.size = append(s.commits, c), s.size+sizeOf(c)
 	}
+	if o.current != nil {
+		o.current.signal()
+	}
 	return nil
+}
+
+// wanted returns the subscription, or nil, with its interest and the bytes that it can still take. It first ends one
+// whose feed is behind or gone.
+func (o *Outlet) wanted() (s *subscription, interest message.Interest, limit int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	s = o.current
+	if s == nil || s.size > 2*s.limit && len(s.commits) > 1 || o.clock.Mono()-s.renewed > int64(lease) {
+		o.end()
+		return nil, interest, 0
+	}
+	return s, s.interest, s.limit - s.size
+}
+
+// collect returns the changes of a commit that an interest selects.
+func collect(checkpoint uint64, server operator.Server, in message.Interest, limit int) (c message.Commit, err error) {
+	c = message.Commit{Checkpoint: checkpoint, Version: in.Version}
+	if in.IsWhole {
+		var fits bool
+		if c.Whole, fits, err = server.Changes(limit); err != nil {
+			return c, err
+		}
+		c.IsTooLarge = !fits
+	}
+	c.Keys, err = server.ChangesOf(in.Keys)
+	return c, err
 }
 
 func sizeOf(c message.Commit) int {
