@@ -342,6 +342,9 @@ measure/compile: ## Time the compiler on flows
 measure/idle: ## Measure the CPU time and memory of 200 idle jobs on three nodes, in out/idle (5 minutes)
 	$(call program,idle) $(FLAGS)
 
+measure/watch: ## Time watchers beside lookups, and commits beside 1,000 watchers and listings, in out/watch (4 minutes)
+	$(call program,watch) $(FLAGS)
+
 measure/nexmark: ## Measure the queries of Nexmark, in out/nexmark (half an hour)
 	$(call program,nexmark) -n 3000000 -long 20000000 $(FLAGS)
 

@@ -27,8 +27,8 @@
 // grid. Command spill measures state that is larger than memory, and command tiers the error of predictions for it.
 // Commands flink and kafka compare Flyball with Apache Flink. Command results runs the others for
 // docs/background/results.md. Command idle measures jobs without input. Command sql compares SQL with Go flows and with
-// Flink SQL, and command dbsp with DBSP. Command joins compares the orders in which joins are written. Their
-// documentation has the details:
+// Flink SQL, and command dbsp with DBSP. Command joins compares the orders in which joins are written. Command watch
+// measures the clients of served tables. Their documentation has the details:
 //
 //	go doc -C test/measure ./replica
 //
