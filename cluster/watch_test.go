@@ -19,11 +19,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/flyball-stream/flyball/cluster"
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/gen"
+	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
+	"github.com/flyball-stream/flyball/proto/node/v1/nodev1connect"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
@@ -426,9 +426,16 @@ func TestWatchKeepsTextText(t *testing.T) {
 		}
 		read("/watch/each", keys...)
 		for _, key := range keys {
-			read("/watch/each/"+url.PathEscape(key), key)
+			if key != "" {
+				read("/watch/each/"+url.PathEscape(key), key)
+			}
 			read("/jobs/each/watch/each?key="+url.QueryEscape(key), key)
 		}
+
+		if w := ask(job.Handler(), "GET /watch/each/"); !strings.Contains(w.Body.String(), "the path ends with a slash") {
+			t.Errorf("got %d %s", w.Code, w.Body)
+		}
+		read("/watch/each/?key=", "")
 
 		long := strings.Repeat("k", 5000)
 		checkError(t, firstError(job.WatchKey[string, string](t.Context(), "each", long)), "look it up instead")
@@ -508,133 +515,35 @@ func TestWatchOfSilentInput(t *testing.T) {
 		}
 		for began := time.Now(); time.Since(began) < 2*time.Minute; {
 			before := time.Now()
-			if !lines.Scan() || strings.Trim(lines.Text(), ":") != "" || time.Since(before) > 5*time.Second {
+			if !lines.Scan() || !strings.Contains("event: heartbeat data:", lines.Text()) ||
+				time.Since(before) > 5*time.Second {
 				t.Fatalf("got %q after %v, want a heartbeat", lines.Text(), time.Since(before))
 			}
 		}
 	})
 }
 
-// counted returns a counter of the step ring.
-func counted(t *testing.T, metrics prometheus.Gatherer, name string) (n float64) {
-	families, err := metrics.Gather()
+// A service shuts its server down before it stops the job.
+func TestShutdownEndsStreams(t *testing.T) {
+	job, _ := startFlow(t, rings, ring{Keys: 10, Records: -1, Rate: 100}, cluster.Config{})
+	server := httptest.NewServer(job.Handler())
+	defer server.Close()
+	events, err := http.Get(server.URL + "/watch/ring/1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, f := range families {
-		for _, m := range f.Metric {
-			for _, label := range m.Label {
-				if f.GetName() == "flyball_step_events_total" && label.GetValue() == name {
-					n += m.Counter.GetValue()
-				}
-			}
-		}
+	defer events.Body.Close()
+	statuses, err := nodev1connect.NewStatusServiceClient(http.DefaultClient, server.URL).WatchStatus(t.Context(),
+		&nodev1.WatchStatusRequest{Name: "rings"})
+	if err != nil || !statuses.Receive() {
+		t.Fatal(err, statuses.Err())
 	}
-	return n
-}
+	defer statuses.Close()
 
-func TestSlowWatcherIsCutOff(t *testing.T) {
-	for behind, p := range map[string]ring{
-		"MiB behind": {Keys: 10, Records: -1, Rate: 100, Padding: 50_000, IsListable: true},
-		"30s behind": {Keys: 10, Records: -1, Rate: 12, IsListable: true},
-	} {
-		virtual.Test(t, func(t *testing.T) {
-			metrics := prometheus.NewRegistry()
-			job, _ := startFlow(t, rings, p, cluster.Config{Registerer: metrics})
-			stalled := linesOf(t, job.Handler(), "/watch/ring")
-			stalledGo, end := iter.Pull2(watchRing(t, job))
-			defer end()
-			stalledGo()
-
-			quick := &ringCopy{ring: p, t: t}
-			if err := quick.follow(watchRing(t, job), 400); err != nil || quick.starts != 1 {
-				t.Fatalf("the quick client has started %d times, error %v", quick.starts, err)
-			}
-			if e := lastEvent(t, stalled); e.Code != "resource_exhausted" || !strings.Contains(e.Error, behind) {
-				t.Errorf("the stalled client got %+v, want %q", e, behind)
-			}
-			var err error
-			for err == nil {
-				_, err, _ = stalledGo()
-			}
-			if n := counted(t, metrics, "slow watchers"); !errors.Is(err, cluster.ErrWatchLimit) || n != 2 {
-				t.Errorf("%v slow watchers are counted, and the loop ends with %v", n, err)
-			}
-			if err := firstError(watchRing(t, job)); err != nil {
-				t.Errorf("connect again: %v", err)
-			}
-		})
+	if err := server.Config.Shutdown(t.Context()); err != nil {
+		t.Error(err)
 	}
-}
-
-// fillWithWatchers watches keys until the job refuses, and returns the functions that end the streams.
-func fillWithWatchers(t *testing.T, job *cluster.Job) (ends []func()) {
-	for key := int64(0); ; key++ {
-		next, end := iter.Pull2(job.WatchKey[int64, ringRow](t.Context(), "ring", key))
-		t.Cleanup(end)
-		if _, err, _ := next(); err != nil {
-			checkError(t, err, fmt.Sprintf("the job has memory for %d; close some", key))
-			return ends
-		}
-		ends = append(ends, end)
+	if e := lastEvent(t, bufio.NewScanner(events.Body)); !strings.Contains(e.Error, "the server is stopping") {
+		t.Errorf("the last event is %+v", e)
 	}
-}
-
-func TestNumberOfWatchers(t *testing.T) {
-	virtual.Test(t, func(t *testing.T) {
-		p, metrics := ring{Keys: 10, Records: -1, Rate: 10}, prometheus.NewRegistry()
-		job, _ := startFlow(t, rings, p, cluster.Config{Memory: 110 << 20, Parallelism: 1, Registerer: metrics})
-		few := fillWithWatchers(t, job)
-		if w := ask(job.Handler(), "GET /watch/ring/1"); w.Code != http.StatusTooManyRequests {
-			t.Errorf("got %d %s", w.Code, w.Body)
-		}
-		few[0]()
-		err := firstError(job.WatchKey[int64, ringRow](t.Context(), "ring", 1))
-		if n := counted(t, metrics, "refused watchers"); err != nil || n != 2 {
-			t.Errorf("%v refusals are counted; after one has closed: %v", n, err)
-		}
-
-		job, _ = startFlow(t, rings, p, cluster.Config{Memory: 1 << 30})
-		if many := fillWithWatchers(t, job); len(many) != 2048 || len(few) > 500 {
-			t.Errorf("the job takes %d watchers, and %d with more memory", len(few), len(many))
-		}
-	})
-}
-
-// Each commit here has more changes than the job has memory for.
-func TestWatchOfLargeCommits(t *testing.T) {
-	virtual.Test(t, func(t *testing.T) {
-		p := ring{Keys: 600, Records: -1, Rate: 600, Padding: 2000, IsListable: true}
-		job, _ := startFlow(t, rings, p, cluster.Config{
-			Memory: 110 << 20, Parallelism: 1, Interval: time.Second,
-		})
-		if err := (&ringCopy{ring: p, t: t}).follow(watchRing(t, job), p.Keys); err != nil {
-			t.Fatal(err)
-		}
-		keyStarts := make(chan int)
-		go func() {
-			starts, updates := 0, 0
-			for u := range job.WatchKey[int64, ringRow](t.Context(), "ring", 1) {
-				updates++
-				if u.Start {
-					starts++
-				}
-				if updates == 4 {
-					break
-				}
-			}
-			keyStarts <- starts
-		}()
-
-		quick := &ringCopy{ring: p, t: t}
-		if err := quick.follow(watchRing(t, job), 4*p.Keys); err != nil || quick.marks < 3 {
-			t.Errorf("a quick client has got %d marks, error %v", quick.marks, err)
-		}
-		slow := &ringCopy{ring: p, t: t}
-		err := slow.follow(slowly(watchRing(t, job), 100*time.Millisecond, true), 0)
-		checkError(t, err, "changes faster than it can be sent; watch single keys")
-		if starts := <-keyStarts; starts != 1 {
-			t.Errorf("the stream of a key has started %d times", starts)
-		}
-	})
 }

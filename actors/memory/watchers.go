@@ -5,8 +5,9 @@ import "github.com/flyball-stream/flyball/dataflow/plan"
 const (
 	// MaxWatchBytes is the memory for the clients that watch the served tables of a job.
 	MaxWatchBytes = 128 << 20
-	// watcherBytes is the memory of one such client: its connection, its goroutines, and what it is writing.
-	watcherBytes = 44 << 10
+	// watcherBytes is the memory of one such client: its connection, its goroutines, and a write. That is the measured
+	// size with gRPC. Server-sent events take two thirds of it.
+	watcherBytes = 56 << 10
 )
 
 // WatchLimits are the limits for the clients that watch the served tables of a job, all tables together.
@@ -14,6 +15,7 @@ type WatchLimits struct {
 	Clients int
 	Backlog int // bytes of changes that some client has yet to read
 	Pages   int // bytes of the rows that new clients read at the same time
+	Writes  int // bytes of large rows on their way to clients
 	Commit  int // bytes of the changes that wait in tasks; as many may be on their way from there
 }
 
@@ -39,7 +41,7 @@ func (b *Bound) WatchLimits(state int64) WatchLimits {
 	if b.Goal > 0 && b.Disk == 0 {
 		bytes = max(0, min(bytes, b.State-state))
 	}
-	l := WatchLimits{Backlog: int(bytes / 8), Pages: int(bytes / 8), Commit: int(bytes / 32)}
-	l.Clients = (int(bytes) - l.Backlog - l.Pages - 2*l.Commit) / watcherBytes
+	l := WatchLimits{Backlog: int(bytes / 8), Pages: int(bytes / 16), Writes: int(bytes / 8), Commit: int(bytes / 32)}
+	l.Clients = (int(bytes) - l.Backlog - l.Pages - l.Writes - 2*l.Commit) / watcherBytes
 	return l
 }

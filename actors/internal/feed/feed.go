@@ -41,11 +41,12 @@ type feed struct {
 	step   *plan.Step
 	ctx    context.Context
 	cancel context.CancelFunc
-	opened chan struct{} // closed when the next three fields are set
+	opened chan struct{} // closed when the next two fields are set
 	// sources are the tasks of the table, and owners has an index into them for each key group.
 	sources []source
 	owners  []int
-	turn    chan struct{} // a semaphore for pages of the whole table
+	// These are semaphores for the pages of the whole table, and of keys.
+	pageTurn, keyTurns chan struct{}
 
 	// The lock of the hub guards the other fields.
 	whole    *topic
@@ -63,8 +64,8 @@ type source struct {
 
 func newFeed(h *Hub, step *plan.Step) *feed {
 	f := &feed{
-		hub: h, step: step, opened: make(chan struct{}), turn: make(chan struct{}, 1), keys: map[string]*topic{},
-		obstacle: Restarting,
+		hub: h, step: step, opened: make(chan struct{}), keys: map[string]*topic{}, obstacle: Restarting,
+		pageTurn: make(chan struct{}, 1), keyTurns: make(chan struct{}, maxKeyReads),
 	}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	return f

@@ -172,7 +172,7 @@ const (
 )
 
 // maxPage is the greatest size of a page. It takes precedence over minPage.
-var maxPage = failpoint.NewThreshold("feed.page-bytes", 64<<10)
+var maxPage = failpoint.NewThreshold("feed.page-bytes", 16<<10)
 
 // pageBytes returns the size of the next page. A watcher holds its page until its client has read it. So pages get
 // smaller as more watchers read them, and their sum stays within the limit. The caller holds the lock.
@@ -188,9 +188,12 @@ func (h *Hub) enforce(limits memory.WatchLimits) {
 	for h.backlog > limits.Backlog {
 		var slowest *Watcher
 		for w := range h.watchers {
-			if w.topic != nil && (slowest == nil || w.unread() > slowest.unread()) {
+			if w.topic != nil && !w.awaitsTurn() && (slowest == nil || w.unread() > slowest.unread()) {
 				slowest = w
 			}
+		}
+		if slowest == nil {
+			break
 		}
 		h.cutOff(slowest, SlowWatchers, errSlow(humanize.IBytes(uint64(slowest.unread()))))
 	}

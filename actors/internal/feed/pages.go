@@ -6,6 +6,9 @@ import (
 	"github.com/flyball-stream/flyball/actors/message"
 )
 
+// maxKeyReads is the number of watched keys whose first rows a feed reads at the same time.
+const maxKeyReads = 8
+
 // A listing reads the rows of a topic from its tasks, one page after the other.
 type listing struct {
 	topic  *topic
@@ -26,15 +29,15 @@ func (l *listing) next(ctx context.Context) *page {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(f.ctx, cancel)()
+	turns := f.pageTurn
 	if key != nil {
-		l.source = f.ownerOf(key)
-	} else {
-		select {
-		case f.turn <- struct{}{}:
-			defer func() { <-f.turn }()
-		case <-ctx.Done():
-			return nil
-		}
+		l.source, turns = f.ownerOf(key), f.keyTurns
+	}
+	select {
+	case turns <- struct{}{}:
+		defer func() { <-turns }()
+	case <-ctx.Done():
+		return nil
 	}
 
 	s := f.sources[l.source]

@@ -49,6 +49,13 @@ type Watcher struct {
 // unread returns the bytes that the topic keeps for the watcher. The caller holds the lock.
 func (w *Watcher) unread() int { return w.topic.bytesFrom(w.cursor) }
 
+// awaitsTurn reports whether the watcher waits for no more than one commit. It is then not slow, however large that is.
+// The caller holds the lock.
+func (w *Watcher) awaitsTurn() bool {
+	t := w.topic
+	return w.cursor == t.next() || w.isIdle && t.entry(w.cursor).commit == t.entry(t.next()-1).commit
+}
+
 // join starts the stream again, on a topic whose feed is open.
 func (w *Watcher) join(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, Patience)
@@ -223,6 +230,16 @@ func (w *Watcher) takePage() (updates []Update) {
 	updates[len(updates)-1].Commit, w.isMarked = p.commit, true
 	w.hub.endListing(w)
 	return updates
+}
+
+// Room returns the bytes that the writes of large rows to all clients may take.
+func (w *Watcher) Room() int { return w.hub.job.Limits().Writes }
+
+// Refuse ends the stream because it has met a limit, and counts that.
+func (w *Watcher) Refuse(why error) {
+	w.hub.mu.Lock()
+	defer w.hub.mu.Unlock()
+	w.hub.cutOff(w, RefusedWatchers, why)
 }
 
 // Close ends the stream.

@@ -185,7 +185,7 @@ func TestLeaderOfEarlierRelease(t *testing.T) {
 		t.Errorf("GetStatus: got %v, %v", r, err)
 	}
 
-	s.beginClosing() // so the stream has one message
+	s.closings.begin() // so the stream has one message
 	stream, err := client.WatchStatus(t.Context(), &nodev1.WatchStatusRequest{Name: "x"})
 	if err != nil || !stream.Receive() || stream.Msg().Status.Unavailable != want {
 		t.Fatalf("WatchStatus: got %v, %v, %v", err, stream.Msg(), stream.Err())

@@ -17,7 +17,11 @@ import (
 func (s services) serveEvents(w http.ResponseWriter, req *http.Request) {
 	w.Header().Set("Cache-Control", "no-store, no-transform") // a proxy that compresses would hold events back
 	q, err := targetOf(req)
-	if err == nil {
+	switch {
+	case err != nil:
+	case q.Key != nil && *q.Key == "" && !req.URL.Query().Has("key"): // it would look like an empty table
+		err = errors.New("the path ends with a slash; remove it to watch the table, or add ?key= for the empty key")
+	default:
 		q.Once, err = isOnce(req)
 	}
 	if err != nil {
@@ -64,7 +68,10 @@ var errHead = errors.New("only the header is wanted")
 // eventBuffers has the buffers of writes, so that an idle client holds none.
 var eventBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// send writes some updates, or a comment if there are none.
+// maxPooled is the size of the largest buffer that is used again.
+const maxPooled = 32 << 10
+
+// send writes some updates, or a heartbeat if there are none.
 func (e *events) send(updates []actors.Update) error {
 	if !e.isOpen {
 		if err := e.open(); err != nil {
@@ -78,9 +85,11 @@ func (e *events) send(updates []actors.Update) error {
 		b = appendEvent(b, u)
 	}
 	if len(updates) == 0 {
-		b = append(b, ":\n\n"...)
+		b = append(b, "event: heartbeat\ndata:\n\n"...) // a page could not see a comment
 	}
-	*buffer = b
+	if cap(b) <= maxPooled {
+		*buffer = b
+	}
 	if _, err := e.w.Write(b); err != nil {
 		return err
 	}

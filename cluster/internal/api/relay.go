@@ -13,11 +13,14 @@ import (
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
-// relaySilence is the time without a message after which the leader of a job counts as lost.
-const relaySilence = 3 * actors.Heartbeat
+const (
+	// relaySilence is the time without a message after which the leader of a job counts as lost.
+	relaySilence = 3 * actors.Heartbeat
+	relayRoom    = 16 << 20
+)
 
 // A relay is the stream of a table from the node that leads its job. It reads only as fast as its client, so that node
-// enforces all limits.
+// limits the number of clients and their backlog.
 type relay struct {
 	from   *connect.ServerStreamForClient[nodev1.WatchTableResponse]
 	cancel context.CancelFunc
@@ -64,6 +67,12 @@ func (r relay) Next(ctx context.Context) (updates []actors.Update, err error) {
 	}
 	return updates, nil
 }
+
+// Room implements [TableStream]. The node may have no part of the job, and so no limit of its own.
+func (relay) Room() int { return relayRoom }
+
+// Refuse implements [TableStream]. Only the leader has the job's counters.
+func (relay) Refuse(error) {}
 
 // failure returns why the stream has ended.
 func (r relay) failure() error {

@@ -52,8 +52,8 @@ type Server struct {
 	forNodes       http.Handler    // without deadlines
 	program        *programMetrics // nil if IsEmbedded
 
-	closing      context.Context // ends when Shutdown begins
-	beginClosing context.CancelFunc
+	closings  *closings
+	largeRows largeRows
 }
 
 // New returns a server that does not listen yet.
@@ -66,11 +66,10 @@ func New(c Config) *Server {
 	if c.Annotate == nil {
 		c.Annotate = func(text string) string { return text }
 	}
-	s := &Server{Config: c}
+	s := &Server{Config: c, closings: newClosings()}
 	if !c.IsEmbedded {
 		s.program = newProgramMetrics(prometheus.DefaultGatherer, c.Log)
 	}
-	s.closing, s.beginClosing = context.WithCancel(context.Background())
 	routes := s.routes()
 	public := http.MaxBytesHandler(http.NewCrossOriginProtection().Handler(withEscapedKeys(routes)), MaxRequest)
 
@@ -142,14 +141,14 @@ func served(err error) error {
 
 // Shutdown ends streams after a last message, and waits for other requests until ctx ends. Then it closes the server.
 func (s *Server) Shutdown(ctx context.Context) error {
-	s.beginClosing()
+	s.closings.begin()
 	_ = s.clients.Shutdown(ctx) // Close interrupts requests that still run, such as a long profile
 	return s.Close()
 }
 
 // Close closes all listeners and connections.
 func (s *Server) Close() error {
-	s.beginClosing()
+	s.closings.begin()
 	return errors.Join(s.clients.Close(), s.nodes.Close())
 }
 

@@ -75,9 +75,8 @@ var errOver = errors.New("the job is over")
 // run relays the stream of the job's leader as long as there is one, and otherwise sends what GetStatus returns. So
 // the caller's stream outlasts leaders, and tells why there is none.
 func (w watch) run(ctx context.Context) error {
-	waiting, cancel := context.WithCancel(ctx)
+	waiting, cancel := w.server.closings.during(ctx)
 	defer cancel()
-	defer context.AfterFunc(w.server.closing, cancel)()
 	for ; ; env.Wait(waiting, w.period) {
 		isLast := waiting.Err() != nil // a program shuts its server down when its job is over
 		if err := w.relay(ctx); err != nil {

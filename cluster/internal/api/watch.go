@@ -14,6 +14,10 @@ import (
 // A TableStream has the updates of a served table for one client, as an [actors.Watcher] does.
 type TableStream interface {
 	Next(context.Context) ([]actors.Update, error)
+	// Room returns the bytes that the writes of large rows may take.
+	Room() int
+	// Refuse counts the stream as one that has met a limit.
+	Refuse(why error)
 	Close()
 }
 
@@ -54,19 +58,27 @@ func (s services) watchTable(ctx context.Context, q *nodev1.WatchTableRequest, s
 		return s.errorOfTable(ctx, err)
 	}
 	defer stream.Close()
-	waiting, cancel := context.WithCancel(ctx)
+	waiting, cancel := s.server.closings.during(ctx)
 	defer cancel()
-	defer context.AfterFunc(s.server.closing, cancel)()
+	memory := claim{all: &s.server.largeRows}
+	defer memory.release()
 
-	for updates := []actors.Update(nil); ; {
-		if mark := slices.IndexFunc(updates, hasCommit); q.Once && mark >= 0 {
+	for updates := []actors.Update(nil); err == nil; {
+		mark := slices.IndexFunc(updates, hasCommit)
+		if q.Once && mark >= 0 {
 			return send(updates[:mark+1])
 		}
 		if err := send(updates); err != nil {
 			return err
 		}
+		if mark >= 0 || len(updates) == 0 { // a listing keeps its claim, so that newer ones cannot make it fail
+			memory.release()
+		}
 		if updates, err = stream.Next(waiting); err != nil {
 			break
+		}
+		if err = memory.cover(updates, stream.Room); err != nil {
+			stream.Refuse(Plain(err))
 		}
 	}
 	if waiting.Err() != nil {
