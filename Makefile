@@ -101,7 +101,7 @@ build measure: export GOFLAGS := $(shell go env GOFLAGS) -tags=
 # list prints the targets that match a pattern with their comments.
 list = awk -F ':.*\#\# ' '/^$(1)[a-z-]+:.*\#\# / { sub(/.*\//, "", $$1); printf "%-16s %s\n", $$1, $$2 }' Makefile
 
-.PHONY: help build $(CHECKS) vuln generate console servers measure pin data
+.PHONY: help build $(CHECKS) vuln generate console leaderboard servers measure pin data
 
 help: ## List the targets
 	@$(call list,)
@@ -129,7 +129,7 @@ TEST := -count=1 -parallel 4
 RACE := -race -gcflags=github.com/hashicorp/raft=-race=false
 export GORACE ?= atexit_sleep_ms=0
 
-lint: $(WEB_TOOLS) ## Check format, the house rules, links, schemas, workflows, the console, modules, vet and staticcheck
+lint: $(WEB_TOOLS) ## Check format, the house rules, links, schemas, workflows, web pages, modules, vet and staticcheck
 	STATICCHECK=$(STATICCHECK) BUF=$(BUF) ACTIONLINT=$(ACTIONLINT) test/kit/lint $(MODULES)
 
 test: ## Run go test ./... with checked invariants and more cases
@@ -140,7 +140,7 @@ race: ## Run short tests of the engine under the race detector; needs gcc
 		then 'go test $(RACE) -short -run $(call tests,$(RACED_NODE)) ./cluster/node' \
 		'go test -gcflags=./dataflow/...=-d=checkptr -short -skip ^TestMemoryOf $(UNSHARED)'
 
-system: $(WEB_TOOLS) ## Run the tests of the language and examples, and those with processes, kills, disk errors and a power cut; needs strace, Chromium, and root for some
+system: $(WEB_TOOLS) ## Run the tests of the language and examples, and those with processes, kills, disk errors and a power cut; needs strace, Chromium, nginx, and root for some
 	$(LEVEL) system \
 		'go test -tags system $(TEST) ./test/system/e2e ./test/released ./...' \
 		'go test -C test/draw/lake $(TEST) .'
@@ -165,6 +165,9 @@ generate: $(WEB_TOOLS) ## Regenerate Go from the schemas in proto/; needs Node 2
 console: $(WEB_TOOLS) ## Format the sources of the console, and build cluster/console/dist from them; needs Node 26
 	npm --prefix $(WEB) run -s format
 	npm --prefix $(WEB) run -s build
+
+leaderboard: $(WEB_TOOLS) ## Format the page of examples/leaderboard, and build its JavaScript; needs Node 26
+	test/kit/leaderboard build
 
 $(WEB_TOOLS): $(WEB)/package-lock.json
 	npm --prefix $(WEB) ci --loglevel error

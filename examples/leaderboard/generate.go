@@ -9,15 +9,21 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/gen"
 )
 
-const (
-	players = 500
-	spacing = 200 * time.Millisecond // between games, in event time
-)
+const spacing = 200 * time.Millisecond // between games, in event time
 
 var (
 	opening = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	teams   = []string{"amber", "blue", "green", "red", "violet"}
+	players = numbered("p", 500)
 )
+
+// numbered returns n names that begin with a prefix.
+func numbered(prefix string, n int) (names []string) {
+	for i := range n {
+		names = append(names, fmt.Sprint(prefix, i))
+	}
+	return names
+}
 
 // generate adds the source of games.
 func (p Params) generate(g *dataflow.Graph, opts ...dataflow.ReadOption[Game]) dataflow.Stream[Game] {
@@ -35,9 +41,9 @@ func game(i int64) Game {
 	if rnd.IntN(100) == 0 {
 		delay = 40 * time.Minute
 	}
-	player := rnd.IntN(players)
+	player := rnd.IntN(len(players))
 	return Game{
-		Player: fmt.Sprint("p", player), Team: teams[player%len(teams)], Points: rnd.Int64N(100),
+		Player: players[player], Team: teams[player%len(teams)], Points: rnd.Int64N(100),
 		At: opening.Add(time.Duration(i)*spacing - time.Duration(rnd.Int64N(int64(delay)))),
 	}
 }

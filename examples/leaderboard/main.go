@@ -58,7 +58,8 @@ var Leaderboard = dataflow.Define("leaderboard", dataflow.ExactlyOnce, func(g *d
 	hours := dataflow.AggregateEarly(hourly, "hours", score, dataflow.AtBarrier())
 	file.WriteJSON(hours, "write-hours", p.path("hours"))
 	ofTeam := dataflow.KeepKey(hours, "of-team", func(h Hour) string { return h.Key })
-	dataflow.Serve(dataflow.Fold(ofTeam, "newest-hour", agg.MaxBy(newer)), "team")
+	newest := dataflow.Fold(ofTeam, "newest-hour", agg.MaxBy(newer))
+	dataflow.Serve(newest, "team")
 
 	byPlayer := dataflow.KeyBy(games, "by-player", func(g Game) string { return g.Player })
 	totals := dataflow.Fold(byPlayer, "totals", score)
@@ -73,6 +74,8 @@ var Leaderboard = dataflow.Define("leaderboard", dataflow.ExactlyOnce, func(g *d
 	lists := dataflow.Latest(top.Updates(), "settled", func(u change) string { return u.Key }, dataflow.AtBarrier())
 	leaders := dataflow.Map(lists, "leaders", func(u change) []Leader { return u.After })
 	file.WriteJSON(leaders, "write-top", p.path("top"))
+
+	dataflow.Serve(board(places, newest), "board", dataflow.Listable())
 })
 
 // A change is an update of the list of leaders.
@@ -85,6 +88,8 @@ func newer(a, b Hour) int {
 
 func playedAt(g Game) time.Time { return g.At }
 
-func main() {
-	cluster.MainWith(cluster.Options{Flows: []*dataflow.Flow{Leaderboard}, After: cluster.After(show)})
+var options = cluster.Options{
+	Flows: []*dataflow.Flow{Leaderboard}, After: cluster.After(show), Commands: []cluster.Command{pageCommand()},
 }
+
+func main() { cluster.MainWith(options) }
