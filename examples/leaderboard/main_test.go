@@ -39,10 +39,13 @@ type tally struct {
 	players map[string]Score
 }
 
-// tallyUntil counts games until done returns true, or a million have not sufficed.
-func tallyUntil(done func(*tally) bool) *tally {
-	y := &tally{hours: map[slot]Score{}, players: map[string]Score{}}
-	for ; !done(y) && y.next < 1e6; y.next++ {
+func newTally() *tally { return &tally{hours: map[slot]Score{}, players: map[string]Score{}} }
+
+func tallyUntil(done func(*tally) bool) *tally { return newTally().until(done) }
+
+// until counts further games until done returns true, or a million have not sufficed.
+func (y *tally) until(done func(*tally) bool) *tally {
+	for limit := y.next + 1e6; !done(y) && y.next < limit; y.next++ {
 		g := game(y.next)
 		if y.latest.Sub(g.At) > 30*time.Minute {
 			y.tooLate++

@@ -20,5 +20,5 @@ runs:
     - uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none
-    - run: sudo apt-get update -qq && sudo apt-get install -qq --no-install-recommends haproxy mariadb-client-core mariadb-server-core pgbouncer qemu-user strace
+    - run: sudo apt-get update -qq && sudo apt-get install -qq --no-install-recommends haproxy mariadb-client-core mariadb-server-core nginx pgbouncer qemu-user strace
       shell: bash
