@@ -181,6 +181,14 @@ FROM pg_class WHERE oid = $1`
 // replaceTable puts the successor in the place of the target. Both are locked.
 func (k *keeper) replaceTable(ctx context.Context, v *view) error {
 	d := &k.db
+	// The plan was made without the lock. DROP TABLE would take along a trigger or policy that has been added since.
+	dependents, err := d.Exec(ctx, listDependents, v.Target.OID)
+	if err != nil {
+		return err
+	}
+	if dependents.RowsAffected() > 0 {
+		return errMigrating
+	}
 	parts, err := d.copyParts(ctx, v, true)
 	if err != nil {
 		return err
