@@ -19,6 +19,9 @@ func pages(t *testing.T) []string {
 	return all
 }
 
+// listenRecipe goes on from start/keep.md, so it has no program, and the tests of flyball-sql follow it.
+const listenRecipe = "recipes/listen.md"
+
 // lessons returns the blocks that tests follow, by page: those that need servers, or the others.
 func lessons(t *testing.T, servers bool) map[string][]markdown.Block {
 	found := map[string][]markdown.Block{}
@@ -26,6 +29,8 @@ func lessons(t *testing.T, servers bool) map[string][]markdown.Block {
 		blocks := markdown.Blocks(t, root+"/docs/"+page)
 		switch part, _, _ := strings.Cut(page, "/"); {
 		case page == "start/install.md", page == "start/sql.md", page == "start/keep.md": // see install and flyball-sql
+			continue
+		case page == listenRecipe:
 			continue
 		case page == "start/cluster.md": // goes on from the first flow
 			continue
@@ -59,7 +64,7 @@ func TestPagesTeach(t *testing.T) {
 				t.Errorf("docs/%s has no picture", page)
 			}
 		case "guides", "recipes":
-			if !slices.ContainsFunc(append(alone[page], withServers[page]...), isProgram) {
+			if page != listenRecipe && !slices.ContainsFunc(append(alone[page], withServers[page]...), isProgram) {
 				t.Errorf("docs/%s has no whole program", page)
 			}
 		}
