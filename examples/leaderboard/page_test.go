@@ -79,6 +79,17 @@ func TestPage(t *testing.T) {
 		b.await(fmt.Sprintf("commits after the signal %q", signal), func() bool { return b.commits >= shown+3 })
 	}
 
+	// A frozen flow closes no connection.
+	for _, step := range []struct {
+		signal os.Signal
+		status string
+	}{{syscall.SIGSTOP, "connecting"}, {syscall.SIGCONT, "live"}} {
+		if err := flow.Signal(step.signal); err != nil {
+			t.Fatal(err)
+		}
+		b.await("the status "+step.status, func() bool { return b.views[0].Status == step.status })
+	}
+
 	// A new flow has none of the rows. It plays one game, whose event is too small to fill a buffer of nginx.
 	b.outlast(flow, syscall.SIGTERM)
 	players, teams = usualPlayers, usualTeams

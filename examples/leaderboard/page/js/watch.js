@@ -1,3 +1,4 @@
+const silence = 15_000;
 export function watch(url, viewer) {
     const rows = new Map();
     let source;
@@ -20,6 +21,10 @@ export function watch(url, viewer) {
         viewer.show(rows, update.commit);
         viewer.setStatus('live');
     }
+    function connectAfter(milliseconds) {
+        clearTimeout(retry);
+        retry = setTimeout(connect, milliseconds);
+    }
     function disconnect(status) {
         source?.close();
         clearTimeout(retry);
@@ -30,12 +35,17 @@ export function watch(url, viewer) {
         if (document.hidden)
             return;
         source = new EventSource(url);
+        connectAfter(silence);
+        source.addEventListener('heartbeat', () => {
+            connectAfter(silence);
+        });
         source.onmessage = (event) => {
+            connectAfter(silence);
             apply(JSON.parse(event.data));
         };
         source.onerror = () => {
             disconnect('connecting');
-            retry = setTimeout(connect, Math.min(500 * 2 ** failures++, 4000) * (0.5 + Math.random()));
+            connectAfter(Math.min(500 * 2 ** failures++, 4000) * (0.5 + Math.random()));
         };
     }
     document.addEventListener('visibilitychange', connect);

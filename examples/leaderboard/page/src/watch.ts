@@ -14,11 +14,14 @@ export interface Viewer<Row> {
 	setStatus(status: Status): void;
 }
 
+/** The server sends an event every five seconds. After this many milliseconds without one, it counts as lost. */
+const silence = 15_000;
+
 /** Follows the table at a URL such as watch/board, through restarts of the flow. */
 export function watch<Row>(url: string, viewer: Viewer<Row>): void {
 	const rows = new Map<string, Row>();
 	let source: EventSource | undefined;
-	let retry: number | undefined;
+	let retry: number | undefined; // the timer of the next connection
 	let failures = 0;
 
 	function apply(update: Update<Row>) {
@@ -37,6 +40,11 @@ export function watch<Row>(url: string, viewer: Viewer<Row>): void {
 		viewer.setStatus('live');
 	}
 
+	function connectAfter(milliseconds: number) {
+		clearTimeout(retry);
+		retry = setTimeout(connect, milliseconds);
+	}
+
 	function disconnect(status: Status) {
 		source?.close();
 		clearTimeout(retry);
@@ -49,14 +57,19 @@ export function watch<Row>(url: string, viewer: Viewer<Row>): void {
 		if (document.hidden) return;
 
 		source = new EventSource(url);
+		connectAfter(silence);
+		source.addEventListener('heartbeat', () => {
+			connectAfter(silence);
+		});
 		source.onmessage = (event: MessageEvent<string>) => {
+			connectAfter(silence);
 			apply(JSON.parse(event.data) as Update<Row>);
 		};
 		// This is called for a lost connection, and for the stream's own event "error". An EventSource would give up
 		// for good at a status such as 502 or 503. The random part of the wait spreads the clients' return.
 		source.onerror = () => {
 			disconnect('connecting');
-			retry = setTimeout(connect, Math.min(500 * 2 ** failures++, 4000) * (0.5 + Math.random()));
+			connectAfter(Math.min(500 * 2 ** failures++, 4000) * (0.5 + Math.random()));
 		};
 	}
 
