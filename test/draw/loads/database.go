@@ -36,13 +36,20 @@ type database struct {
 	r      *rand.Rand
 	log    []entry
 	states [][2]Rows
-	tables [2]Rows // behind the log
+	holds  map[int]string // what the states with these numbers end: a reread or a bad row
+	tables [2]Rows        // behind the log
 	now    time.Time
 }
 
+// The reasons for which results are held back after the first load.
+const (
+	reread = "a reread"
+	badRow = "a bad row"
+)
+
 // drawDatabase draws a first load and what follows. A topic has only single changes after that.
 func drawDatabase(r *rand.Rand, isTopic bool) *database {
-	d := &database{r: r, tables: [2]Rows{{}, {}}, now: time.Now()}
+	d := &database{r: r, tables: [2]Rows{{}, {}}, holds: map[int]string{}, now: time.Now()}
 	d.load(60)
 	for range 30 {
 		d.now = d.now.Add(time.Duration(r.IntN(600)) * time.Millisecond)
@@ -51,8 +58,10 @@ func drawDatabase(r *rand.Rand, isTopic bool) *database {
 			d.poison(operator.TableStatus{})
 		case kind == 1 && !isTopic:
 			d.poison(operator.TableStatus{BadRows: operator.BadRows{Count: 1, Example: errors.New("a row does not fit")}})
+			d.holds[len(d.states)-1] = badRow
 		case kind == 2 && !isTopic:
 			d.load(r.IntN(60))
+			d.holds[len(d.states)-1] = reread
 		default:
 			d.add(d.drawChange(), operator.TableStatus{})
 		}

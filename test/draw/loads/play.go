@@ -1,8 +1,9 @@
 // Package loads plays randomized runs whose source loads its tables, and judges each result that a reader can see.
 //
 // A seed draws the log of a database with loads and bad rows, the settings and thresholds, and events such as kills,
-// moves and deployments. The result of a [Query] goes to a sink and is served. Each commit and each answer must be the
-// result of plain loops for a state that the database has had, and never for an earlier one than before.
+// moves and deployments. The result of a [Query] goes to a sink, and is served and watched. Each commit, each answer
+// and each copy of a watcher must be the result of plain loops for a state that the database has had, and never for an
+// earlier one than before. Package watch has further rules for watchers.
 package loads
 
 import (
@@ -23,6 +24,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow"
 	"github.com/flyball-stream/flyball/dataflow/plan"
 	"github.com/flyball-stream/flyball/governor"
+	"github.com/flyball-stream/flyball/test/draw/watch"
 	"github.com/flyball-stream/flyball/test/kit/threshold"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
@@ -51,6 +53,7 @@ type run struct {
 	lookups [Keys]observer
 	release int
 	events  []string
+	watchers
 
 	// The current process.
 	job      *actors.Job
@@ -65,6 +68,7 @@ type run struct {
 type Coverage struct {
 	WhileHeld  []string // the events that have come while results were held back
 	HasCommits bool     // between checkpoints
+	Watchers   watch.Hits
 }
 
 // Play plays the run of a seed in virtual time, and returns the first fault. It sets the thresholds of the process, so
@@ -80,10 +84,15 @@ func Play(t *testing.T, seed uint64, q Query) (c Coverage, err error) {
 		r.drawSource()
 		r.drawConfig(t.TempDir())
 		r.drawCommits(rand.New(rand.NewPCG(seed, 7)))
+		r.startWatchers(seed)
+		defer r.audience.Close()
 		if err = r.start(); err != nil {
 			return
 		}
-		if c.WhileHeld, err = r.play(); err != nil {
+		if c.WhileHeld, err = r.play(); err == nil {
+			c.Watchers, err = r.judgeWatchers()
+		}
+		if err != nil {
 			err = fmt.Errorf("%w; after %q", err, r.events)
 		}
 		r.job.Cancel()
@@ -110,6 +119,7 @@ func (r *run) drawSource() {
 	for key := range r.lookups {
 		r.lookups[key] = o
 	}
+	r.plain, r.holds = o, d.holds
 }
 
 func (r *run) drawConfig(dir string) {
@@ -153,7 +163,8 @@ func (r *run) build(g *dataflow.Graph, _ struct{}) {
 		})
 	}
 	result := r.Build(tables[0], tables[1], r.release)
-	dataflow.Serve(result, "served", r.Options...)
+	dataflow.Serve(result, "served", append(r.served.Options(), r.Options...)...)
+	r.served.Write(result, "history", r.Options...)
 	opts := append([]dataflow.Option{func(s *plan.Step) { s.NeedsRows = true }}, r.Options...)
 	dataflow.Write(dataflow.Publish(result, "target"), "target", r.target, opts...)
 }
@@ -178,6 +189,7 @@ func (r *run) start() error {
 	var ctx context.Context
 	ctx, r.stop = context.WithCancel(context.Background())
 	r.job, r.done = job, make(chan struct{})
+	r.watched.Store(job)
 	go func() {
 		defer close(r.done)
 		r.err = job.Run(ctx)
@@ -192,7 +204,7 @@ var Events = []string{"kill", "stop", "deploy", "refill", "rescale", "move", "de
 
 func (r *run) play() (whileHeld []string, err error) {
 	for range 8 {
-		if err := r.watch(time.Duration(r.r.Int64N(int64(interval) << r.r.IntN(5)))); err != nil {
+		if err := r.observe(time.Duration(r.r.Int64N(int64(interval) << r.r.IntN(5)))); err != nil {
 			return nil, err
 		}
 		event := Events[r.r.IntN(len(Events))]
@@ -200,6 +212,7 @@ func (r *run) play() (whileHeld []string, err error) {
 			whileHeld = append(whileHeld, event)
 		}
 		r.events = append(r.events, event)
+		r.audience.Note(event)
 		if err := r.carryOut(event); err != nil {
 			return nil, err
 		}
@@ -207,7 +220,7 @@ func (r *run) play() (whileHeld []string, err error) {
 	answers := r.target.answers[r.release]
 	want := answers[len(answers)-1]
 	for range 120 {
-		if err := r.watch(time.Second); err != nil {
+		if err := r.observe(time.Second); err != nil {
 			return nil, err
 		}
 		if got, _ := r.target.look(); maps.Equal(got, want) && r.serves(want) {
@@ -260,8 +273,8 @@ func scatter(r *rand.Rand) func(*plan.Plan, *plan.Assignment) error {
 	}
 }
 
-// watch judges the target and the answers for some time.
-func (r *run) watch(d time.Duration) error {
+// observe judges the target and the answers for some time.
+func (r *run) observe(d time.Duration) error {
 	for key, until := int64(0), time.Now().Add(d); time.Now().Before(until); key = (key + 1) % Keys {
 		select {
 		case <-r.done:
