@@ -52,15 +52,21 @@ func (r *run) checkOutputs(hasHadTime bool) error {
 	if err != nil {
 		return err
 	}
-	return r.compare(models, func(m *model) int64 {
-		switch {
-		case !hasHadTime:
-			return noTime
-		case !m.waits && !m.atEnd:
-			return endOfTime
-		}
-		return r.watermark(m)
-	})
+	if !hasHadTime {
+		return r.compare(models, func(*model) int64 { return noTime })
+	}
+	if err := r.compare(models, r.due); err != nil || r.process.isMoving() {
+		return err
+	}
+	return r.checkWatchers(models)
+}
+
+// due returns the event time before which the results of a step are due, in a flow that has had time.
+func (r *run) due(m *model) int64 {
+	if !m.waits && !m.atEnd {
+		return endOfTime
+	}
+	return r.watermark(m)
 }
 
 // compare compares all outputs with their models. Those given are of the input so far, and their results before some
@@ -191,7 +197,8 @@ func (r *run) checkCalm() error {
 	if r.hasEvent("fail") && !r.service.mustFail.Swap(false) {
 		r.hit("fail")
 	}
-	return cmp.Or(r.checkOutputs(true), r.checkState(), r.checkServed(), r.checkRequests(), r.checkAcknowledged())
+	return cmp.Or(r.checkOutputs(true), r.checkState(), r.checkServed(), r.checkRequests(), r.checkAcknowledged(),
+		r.gatherWatchers())
 }
 
 // checkState checks the number of entries in the state of the steps that the watermark has left behind.
@@ -223,8 +230,8 @@ func (r *run) checkServed() error {
 			continue
 		}
 		got, want := rows{}, m.rowsAt(endOfTime)
-		for key := range int64(8) {
-			row, err := r.process.ReadRow(context.Background(), fmt.Sprintf("out%d-served", i), fmt.Sprint(key))
+		for key := range int64(servedKeys) {
+			row, err := r.process.ReadRow(context.Background(), servedName(i), fmt.Sprint(key))
 			if err == nil && row.JSON != nil {
 				var e Event
 				err = json.Unmarshal(row.JSON, &e)

@@ -29,6 +29,8 @@
 //   - A flow that resumes from a copy of a checkpoint completes the output. This is tried for the latest checkpoint,
 //     the savepoints, a random checkpoint, and some in backfills. The latest must also restore the live state,
 //     except where the watermark may then advance: with Advance, and behind a step with AtEnd.
+//   - The watchers of an output with the word Serve have its table at each commit that they see; package watch has the
+//     rules. In a calm flow they have the latest commit, and without an event their streams never start again.
 //   - A flipped bit or a deleted volume heals after a scrub and a checkpoint, or with a stop.
 //   - No goroutine, open file or pending file is left, and no volume or pack that the checkpoints do not need.
 //

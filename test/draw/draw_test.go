@@ -133,6 +133,7 @@ func TestScriptsComeBack(t *testing.T) {
 func TestAllFunctionsAreDrawn(t *testing.T) {
 	known := []string{
 		"Define", "EventTime", "Write", "Of1", // most runs have these
+		"Listable",                // each Serve has it
 		"IsOfLatest",              // belongs to the engine
 		"Publish", "EarlyResults", // package loads has these
 		"JoinOn",           // each later version of a JoinBy

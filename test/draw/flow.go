@@ -131,6 +131,7 @@ func (f *Flow) Graph(p Program) (*plan.Graph, error) {
 		Script: f.run.releases.inRelease(p.Release), release: p.Release, models: f.models[p.Release],
 		inputs: f.run.inputs, starts: p.Build, keyGroups: f.run.keyGroups,
 	}
+	r.served = f.run.served
 	for _, d := range f.run.destinations {
 		if sink := d.memory; sink != nil {
 			d = &Destination{Write: func(s events, name string) { p.Write(s, name, sink) }}

@@ -16,6 +16,7 @@ var isPlanted = flag.Bool("planted", false, "look for each planted bug in the -s
 func TestPatchesApply(t *testing.T) {
 	planted.Check(t, "testdata/planted/runs", 8)
 	planted.Check(t, "testdata/planted/changes", 2)
+	planted.Check(t, "testdata/planted/watched", 2)
 }
 
 var (

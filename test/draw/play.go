@@ -23,6 +23,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/failpoint"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/plan"
+	"github.com/flyball-stream/flyball/test/draw/watch"
 	"github.com/flyball-stream/flyball/test/kit/threshold"
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
@@ -52,6 +53,7 @@ type run struct {
 
 	history
 	databases
+	watchers
 	release         int
 	album           *album // nil in a fork
 	isFromSavepoint bool   // a fork that goes back, so a sink that needs rows gets them again
@@ -122,7 +124,12 @@ func (r *run) playAll(sinks []Sink) error {
 		in.ledger.observe = func(split, offset int) { r.judgeAcknowledgement(in, split, offset) }
 	}
 	defer r.halt()
+	r.startAudiences(func(table string) watch.Source { return watch.OfJob(r.watched.Load, table) })
+	defer r.closeAudiences()
 	err := r.play()
+	if err == nil {
+		err = r.endWatchers()
+	}
 	if err = cmp.Or(r.reported(), err); err != nil {
 		return err
 	}
@@ -191,7 +198,7 @@ func (r *run) prepare(sinks []Sink) (err error) {
 	for _, l := range r.Sources {
 		r.inputs[l.Name] = newInput(l)
 	}
-	r.bucket = blobtest.NewMemory()
+	r.bucket, r.served = blobtest.NewMemory(), r.releases.newServed()
 	if r.hasDatabase() {
 		sinks = append(sinks, r.openDatabases())
 	}
@@ -306,6 +313,7 @@ func (r *run) carryOut(e Line) error {
 	p := r.process
 	r.events.Add(1)
 	r.noteFill(e.Name)
+	r.noteForWatchers(e.Name)
 	if p.isIdle.Load() {
 		r.hit(e.Name + whenIdle)
 	}
@@ -424,6 +432,7 @@ func (r *run) isStoppedInRestart(err error) bool {
 
 // stop ends the process cleanly. A loader then takes the output.
 func (r *run) stop(ask func()) error {
+	hasEnded := r.expectCalmEnd()
 	ask()
 	if !r.process.await(time.Minute) {
 		return errors.New("the flow does not end")
@@ -436,6 +445,7 @@ func (r *run) stop(ask func()) error {
 	} else if err != nil {
 		return fmt.Errorf("the flow has not ended well: %w", err)
 	}
+	hasEnded()
 	if err := r.checkLogs(0); err != nil && r.process.hasWorked() {
 		return err
 	}

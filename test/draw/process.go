@@ -75,7 +75,7 @@ func (r *run) graph() (*plan.Graph, error) {
 				n.stream = dataflow.FlatMap(n.table.Updates(), name+"-rows", weighted)
 			}
 			if o.Has("Serve") {
-				dataflow.Serve(n.table, name+"-served")
+				r.serve(n.table, i)
 			}
 			r.destinations[i].Write(n.stream, name)
 		}
@@ -210,6 +210,7 @@ func (r *run) start() error {
 		return err
 	}
 	r.process, r.starts = p, r.starts+1
+	r.watched.Store(p.Job)
 	var ctx context.Context
 	ctx, p.stop = context.WithCancel(context.Background())
 	go func() {

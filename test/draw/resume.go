@@ -48,6 +48,7 @@ func (r *run) fork(x *image) (*run, error) {
 		releases: &s, t: r.t, log: r.log, inputs: map[string]*input{}, hits: map[string]bool{}, history: x.history,
 		bucket: x.bucket, destinations: x.sinks, dir: x.dir, parallelism: 1 + r.album.r.IntN(2), keyGroups: r.keyGroups,
 	}
+	f.served = s.newServed()
 	for _, l := range s.Sources {
 		f.inputs[l.Name] = newInput(Line{l.Name, without(l.Words, "slow", "Urgent")})
 	}

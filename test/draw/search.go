@@ -42,7 +42,11 @@ func search(t *testing.T, sinks []Sink, n uint64, wanted []string, draw func(see
 	default:
 		list = fixedList(draw, n, nil)
 	}
+	playList(t, sinks, list, wanted, draw)
+}
 
+// playList plays some seeds, and fails if a word that is wanted has taken effect in none; see [Search].
+func playList(t *testing.T, sinks []Sink, list []uint64, wanted []string, draw func(seed uint64) *Script) {
 	c := &tally{Hits: map[string]int{}}
 	if *seeds > batchSize && *workers > 1 {
 		c.delegate(t, list)
