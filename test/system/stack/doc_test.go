@@ -4,7 +4,7 @@
 // disks are simulated. Flows and their oracles come from package test/draw.
 //
 //	go test -tags system ./test/system/stack    # a short search, and the stories in testdata
-//	make stress NAME=stack N=1000               # a long search
+//	make stress NAME=stack N=1000               # a long search, also of stories with watchers
 //	make stress NAME=planted                    # the first seed that finds each planted bug
 //	make measure NAME=scale                     # what a node pays among 10, 30 and 100
 //	go test -tags system ./test/system/stack -run Seeds -from 7 -seeds 1 -histories /tmp    # writes /tmp/7.log
@@ -49,6 +49,8 @@
 //     attempt publishes none beyond the point at which a later one has resumed.
 //   - Without a fault each request is answered, and each stop takes its final checkpoint. A single request to idle
 //     jobs succeeds.
+//   - The watchers of served tables, which use all nodes, have the table of each commit that they see, and in the end
+//     that of the last one. Package test/draw/watch has the rules, and judges them after the drain.
 //   - Damage of one copy of the state reaches no other machine, and each segment keeps a good copy.
 //   - A job leaves a node on which its step fails, and says why. A copy of a running node is refused, and harms nothing.
 //

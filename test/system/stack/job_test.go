@@ -64,6 +64,7 @@ func (w *world) submitNew(lines jobLines) {
 	w.mu.Lock()
 	w.jobs = append(w.jobs, j)
 	w.mu.Unlock()
+	w.startWatchers(j)
 	w.request(func() { w.submit(j, max(lines.number("parallelism"), 1)) })
 }
 

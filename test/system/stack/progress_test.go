@@ -183,7 +183,9 @@ func (w *world) finishJobs() {
 		w.fail("all output", "job %s shows %d of %d records: %v", j.name, copied, all, w.status(j, w.machines))
 	}
 	w.awaitAcknowledgements()
+	judgeWatchers := map[*job]func(){}
 	for _, j := range w.jobs {
+		judgeWatchers[j] = w.awaitWatchers(j)
 		w.request(func() { w.stop(j, nodev1.StopJobRequest_HOW_DRAIN) })
 	}
 	w.awaitRequests()
@@ -192,5 +194,6 @@ func (w *world) finishJobs() {
 		w.judge.demand(r.GetState() == nodev1.Job_STATE_ENDED, "all output", "job %s is drained, and is %v", j.name, r)
 		err := j.flow.Check(true)
 		w.judge.demand(err == nil, "all output", "job %s: %v", j.name, err)
+		judgeWatchers[j]()
 	}
 }

@@ -163,6 +163,7 @@ const (
 	networkStream
 	diskStream
 	thresholdStream
+	watchStream
 	jobStream   = 100
 	faultStream = 200
 )

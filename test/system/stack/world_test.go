@@ -122,6 +122,7 @@ func (w *world) playFaults() {
 			w.sleep(f.after)
 		}
 		w.say("%v", f)
+		w.jobOf(f.words).flow.NoteEvent(f.name)
 		if kindNamed(f.name).strike(w, f.words) {
 			w.count("fault " + f.name)
 			for _, word := range f.words {
