@@ -282,14 +282,16 @@ stress/shippers: ## Let the OpenTelemetry collector's exporter and Prometheus se
 	SHIPPERS=$$(test/servers/shippers.sh "$(SERVERS)/shippers") \
 		go test -tags servers,invariants -count=$(or $(N),1) -v ./dataflow/http -run TestShipper $(FLAGS)
 
-stress/draw: ## Play N (5000) drawn runs in virtual time, a fifth as many with changes, and a tenth each with slow savepoints and the sinks of other modules
+stress/draw: ## Play N (5000) drawn runs in virtual time, a fifth as many each with changes and with watchers, and a tenth each with slow savepoints and the sinks of other modules
 	$(SEARCH) ./test/draw -run TestRuns -seeds=$(or $(N),5000) -from=$(SEED) $(FLAGS)
 	$(SEARCH) ./test/draw -run TestSavepointsAmidCommits -seeds=$$(($(or $(N),5000) / 10)) -from=$(SEED) $(FLAGS)
 	$(SEARCH) ./test/draw -run TestChanges -seeds=$$(($(or $(N),5000) / 5)) -from=$(SEED) $(FLAGS)
+	$(SEARCH) ./test/draw -run TestWatchedRuns -seeds=$$(($(or $(N),5000) / 5)) -from=$(SEED) $(FLAGS)
 	go test -C test/draw/lake -count=1 -timeout 0 . -run TestRuns -seeds=$$(($(or $(N),5000) / 10)) -from=$(SEED) $(FLAGS)
 
-stress/stack: ## Run whole nodes under faults in virtual time, with N (500) seeds
+stress/stack: ## Run whole nodes under faults in virtual time, with N (500) seeds, and a fifth as many with watchers
 	$(SEARCH) ./test/system/stack -v -run 'TestSeeds$$' -seeds=$(MANY) -from=$(SEED) $(FLAGS)
+	$(SEARCH) ./test/system/stack -run TestWatchedStories -seeds=$$(($(MANY) / 5)) -from=$(SEED) $(FLAGS)
 
 ENGINE := ./actors/...,./dataflow/state,./cluster/node,./cluster/link,./cluster/replica
 ENGINE := $(ENGINE),./cluster/internal/control,./cluster/internal/place,./cluster/internal/stores
@@ -301,7 +303,8 @@ stress/coverage: ## List the functions of the engine that N (100) seeds of test/
 		go tool cover -func $$profile | awk '$$3 == "0.0%" || $$1 == "total:"'; exit $$status
 
 stress/planted: ## Show for each planted bug of test/draw and test/system/stack the first of N (100) seeds that finds it
-	$(SEARCH) ./test/draw -v -run 'TestRuns|TestChanges' -planted -seeds=$(or $(N),100) -from=$(SEED) $(FLAGS)
+	$(SEARCH) ./test/draw -v -run 'TestRuns|TestChanges|TestWatchedRuns' -planted -seeds=$(or $(N),100) \
+		-from=$(SEED) $(FLAGS)
 	$(SEARCH) ./test/system/stack -v -run 'TestSeeds$$' -planted -seeds=$(or $(N),100) -from=$(SEED) \
 		-replays=$(or $(REPLAYS),10) $(FLAGS)
 

@@ -280,7 +280,7 @@ deep/long-system:
 PARTS += planted
 about.planted := Check that the drawn runs and the simulator find each planted bug
 paths.planted := test/system/stack/*.go test/system/stack/testdata/planted test/kit/simnet test/kit/planted \
-	test/draw/*.go test/draw/testdata/planted
+	test/draw/*.go test/draw/watch test/draw/testdata/planted
 deep/planted:
 	$(MAKE) stress/planted N=100 SEED=1 FLAGS= REPLAYS=0
 
