@@ -59,9 +59,9 @@ func Format(key reflect.Value) (string, error) {
 	if t.Kind() == reflect.String {
 		return key.Elem().String(), nil
 	}
-	if key.Elem().CanInt() && key.NumMethod() == 0 { // an encoder takes much longer to make
+	if key.Elem().CanInt() && key.NumMethod() == 0 { // an encoder takes longer
 		return strconv.FormatInt(key.Elem().Int(), 10), nil
 	}
-	text, err := plaintext.NewJSONEncoder(t).Append(nil, key.Interface())
+	text, err := plaintext.AppendJSON(nil, key.Interface())
 	return string(text), err
 }

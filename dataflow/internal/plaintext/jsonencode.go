@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"reflect"
+	"sync"
 
 	"github.com/flyball-stream/flyball/dataflow/internal/jsonline"
 )
@@ -31,6 +32,22 @@ func NewJSONEncoder(record reflect.Type) *JSONEncoder {
 	e.full = json.NewEncoder(&e.out)
 	e.full.SetEscapeHTML(false)
 	return e
+}
+
+// encoders has a *sync.Pool of encoders for each type of records, because an encoder takes long to make.
+var encoders sync.Map
+
+// AppendJSON is [JSONEncoder.Append] for a caller without an encoder. Any goroutine may call it.
+func AppendJSON(dst []byte, v any) ([]byte, error) {
+	record := reflect.TypeOf(v).Elem()
+	found, ok := encoders.Load(record)
+	if !ok {
+		found, _ = encoders.LoadOrStore(record, &sync.Pool{New: func() any { return NewJSONEncoder(record) }})
+	}
+	pool := found.(*sync.Pool)
+	e := pool.Get().(*JSONEncoder)
+	defer pool.Put(e)
+	return e.Append(dst, v)
 }
 
 // hasReplacement reports whether JSON has the character U+FFFD, which encoders write for a byte that is not UTF-8.

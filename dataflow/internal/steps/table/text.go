@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"sync"
 
 	"github.com/flyball-stream/flyball/dataflow/codec"
 	"github.com/flyball-stream/flyball/dataflow/internal/keytext"
@@ -19,13 +18,11 @@ type Text struct {
 	hasher             *codec.Hasher
 	keyCodec, rowCodec *codec.Untyped
 	row                reflect.Type
-	encoders           sync.Pool // of *plaintext.JSONEncoder, which takes long to make
 }
 
 // NewText returns the Text for some types of keys and rows, or why they cannot be served.
 func NewText(key, row reflect.Type) (t *Text, err error) {
 	t = &Text{row: row}
-	t.encoders.New = func() any { return plaintext.NewJSONEncoder(row) }
 	var errs [3]error
 	t.keyType, errs[0] = codec.KeyTypeOf(key)
 	t.hasher, errs[1] = codec.HasherOf(key)
@@ -126,7 +123,5 @@ func (t *Text) JSON(encoded []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := t.encoders.Get().(*plaintext.JSONEncoder)
-	defer t.encoders.Put(e)
-	return e.Append(make([]byte, 0, 2*len(encoded)), row.Addr().Interface())
+	return plaintext.AppendJSON(make([]byte, 0, 2*len(encoded)), row.Addr().Interface())
 }
