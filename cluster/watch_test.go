@@ -268,7 +268,7 @@ func TestWatchNeedsConsent(t *testing.T) {
 
 		stop()
 		p.IsListable = true
-		job, _ = startFlow(t, rings, p, c)
+		job, stop = startFlow(t, rings, p, c)
 		resumed := &ringCopy{ring: p, t: t}
 		if err := resumed.follow(watchRing(t, job), 0); err != nil || resumed.latest < 73 {
 			t.Errorf("with the option the table has rows up to %d, error %v", resumed.latest, err)
@@ -278,6 +278,10 @@ func TestWatchNeedsConsent(t *testing.T) {
 		}
 		if w := ask(job.Handler(), "GET /watch/ring?once"); w.Code != http.StatusUnauthorized {
 			t.Errorf("without a token: got %d %s", w.Code, w.Body)
+		}
+		stop()
+		if w := list(); w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "connect again") {
+			t.Errorf("after the job: got %d %s", w.Code, w.Body)
 		}
 	})
 }
@@ -310,6 +314,21 @@ func TestWatchRefusals(t *testing.T) {
 		stop()
 		if err := firstError(watchRing(t, job)); !errors.Is(err, cluster.ErrUnavailable) {
 			t.Errorf("after the job: got %v", err)
+		}
+	})
+}
+
+// These are the routes of the guide.
+func TestWatchThroughSingleRoutes(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		job, _ := startFlow(t, rings, ring{Keys: 10, Records: -1, Rate: 100, IsListable: true}, cluster.Config{})
+		mux := http.NewServeMux()
+		mux.Handle("GET /watch/ring", job.Handler())
+		mux.Handle("GET /watch/ring/{key}", job.Handler())
+		for path, want := range map[string]int{"ring?once": 200, "ring/1?once": 200, "metrics": 404, "ring/": 404} {
+			if w := ask(mux, "GET /watch/"+path); w.Code != want {
+				t.Errorf("%s: got %d %s, want %d", path, w.Code, w.Body, want)
+			}
 		}
 	})
 }
@@ -371,9 +390,11 @@ func eventsOf(t *testing.T, lines *bufio.Scanner) iter.Seq[event] {
 	return func(yield func(event) bool) {
 		for lines.Scan() {
 			var e event
-			if data, ok := strings.CutPrefix(lines.Text(), "data: "); !ok {
+			data, ok := strings.CutPrefix(lines.Text(), "data: ")
+			if !ok || data == `{"changes":[]}` { // a heartbeat
 				continue
-			} else if err := json.Unmarshal([]byte(data), &e); err != nil {
+			}
+			if err := json.Unmarshal([]byte(data), &e); err != nil {
 				t.Errorf("event %s: %v", data, err)
 			}
 			if !yield(e) {
@@ -515,7 +536,7 @@ func TestWatchOfSilentInput(t *testing.T) {
 		}
 		for began := time.Now(); time.Since(began) < 2*time.Minute; {
 			before := time.Now()
-			if !lines.Scan() || !strings.Contains("event: heartbeat data:", lines.Text()) ||
+			if !lines.Scan() || !strings.Contains(`event: heartbeat data: {"changes":[]}`, lines.Text()) ||
 				time.Since(before) > 5*time.Second {
 				t.Fatalf("got %q after %v, want a heartbeat", lines.Text(), time.Since(before))
 			}

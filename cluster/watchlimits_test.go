@@ -106,9 +106,9 @@ func TestNumberOfWatchers(t *testing.T) {
 // Each commit here has more changes than the job has memory for.
 func TestWatchOfLargeCommits(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		p := ring{Keys: 600, Records: -1, Rate: 600, Padding: 2000, IsListable: true}
+		p, metrics := ring{Keys: 600, Records: -1, Rate: 600, Padding: 2000, IsListable: true}, prometheus.NewRegistry()
 		job, _ := startFlow(t, rings, p, cluster.Config{
-			Memory: 110 << 20, Parallelism: 1, Interval: time.Second,
+			Memory: 110 << 20, Parallelism: 1, Interval: time.Second, Registerer: metrics,
 		})
 		if err := (&ringCopy{ring: p, t: t}).follow(watchRing(t, job), p.Keys); err != nil {
 			t.Fatal(err)
@@ -134,9 +134,20 @@ func TestWatchOfLargeCommits(t *testing.T) {
 		}
 		slow := &ringCopy{ring: p, t: t}
 		err := slow.follow(slowly(watchRing(t, job), 100*time.Millisecond, true), 0)
-		checkError(t, err, "changes faster than it can be sent; watch single keys")
-		if starts := <-keyStarts; starts != 1 {
-			t.Errorf("the stream of a key has started %d times", starts)
+		checkError(t, err, "watch single keys, commit more often")
+		if starts, n := <-keyStarts, counted(t, metrics, "restarted watchers"); starts != 1 || n < 4 {
+			t.Errorf("the stream of a key has started %d times, and %v restarts are counted", starts, n)
+		}
+
+		for _, c := range []cluster.Config{{Memory: 110 << 20}, {Memory: 512 << 20, Interval: time.Second}} {
+			c.Parallelism = 1
+			job, stop := startFlow(t, rings, p, c)
+			remedied := &ringCopy{ring: p, t: t}
+			if err := remedied.follow(watchRing(t, job), 4*p.Keys); err != nil || remedied.starts != 1 {
+				t.Errorf("with %d bytes and an interval of %v: %d starts, error %v", c.Memory, c.Interval,
+					remedied.starts, err)
+			}
+			stop()
 		}
 	})
 }

@@ -56,6 +56,8 @@ var (
 const (
 	RefusedWatchers = "refused watchers"
 	SlowWatchers    = "slow watchers"
+	// RestartedWatchers counts the streams that start again because a commit is too large.
+	RestartedWatchers = "restarted watchers"
 )
 
 const (
@@ -223,6 +225,12 @@ func (h *Hub) trimAll() {
 	}
 }
 
+func errLargeCommits(most int) error {
+	return fmt.Errorf("%w: the table changes faster than it can be sent, because commits have over %s of changes; watch "+
+		"single keys, commit more often, or connect again when the flow has caught up with its input. A higher -memory "+
+		"helps if the job has that goal", ErrLimit, humanize.IBytes(uint64(most)))
+}
+
 func errSlow(behind string) error {
 	return fmt.Errorf("%w: the client is too slow, and has fallen %s behind; connect again, and read faster or watch "+
 		"fewer rows", ErrLimit, behind)
@@ -242,6 +250,6 @@ func (h *Hub) report(w *Watcher, counter string, why error) {
 	h.job.Count(w.Step.Name, counter)
 	if now := h.clock.Mono(); now >= h.warnAt {
 		h.warnAt = now + int64(warningPause)
-		go h.log.Warn("a watcher is refused or disconnected", "table", w.Step.Name, "why", why) // a log may block
+		go h.log.Warn("a watcher has met a limit", "table", w.Step.Name, "why", why) // a log may block
 	}
 }

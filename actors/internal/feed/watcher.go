@@ -130,17 +130,30 @@ func (w *Watcher) Next(ctx context.Context) ([]Update, error) {
 
 // restart joins another topic after the watcher's own has ended for a reason.
 func (w *Watcher) restart(ctx context.Context, why error) error {
-	if w.isMarked || !errors.Is(why, errTooLarge) {
+	if !errors.Is(why, errTooLarge) {
 		w.overruns = 0
-	} else if w.overruns++; w.overruns == maxOverruns {
-		err := fmt.Errorf("%w: the table changes faster than it can be sent; watch single keys, or connect again "+
-			"when the flow has caught up with its input", ErrLimit)
-		w.hub.mu.Lock()
-		defer w.hub.mu.Unlock()
-		w.hub.cutOff(w, SlowWatchers, err)
+	} else if err := w.countOverrun(); err != nil {
 		return err
 	}
 	return w.join(ctx)
+}
+
+// countOverrun counts a commit that was too large. It returns an error if too many have come before the mark.
+func (w *Watcher) countOverrun() error {
+	w.overruns++
+	if w.isMarked {
+		w.overruns = 0
+	}
+	h := w.hub
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	err := errLargeCommits(h.job.Limits().Commit / max(1, len(h.feeds)))
+	if w.overruns == maxOverruns {
+		h.cutOff(w, RefusedWatchers, err)
+		return err
+	}
+	h.report(w, RestartedWatchers, err)
+	return nil
 }
 
 // readPage tries to read the next page.

@@ -1,9 +1,11 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 	"sync"
@@ -71,12 +73,10 @@ var eventBuffers = sync.Pool{New: func() any { return new([]byte) }}
 // maxPooled is the size of the largest buffer that is used again.
 const maxPooled = 32 << 10
 
-// send writes some updates, or a heartbeat if there are none.
+// send writes some updates, or a heartbeat if there are none. The first call sends only the header.
 func (e *events) send(updates []actors.Update) error {
 	if !e.isOpen {
-		if err := e.open(); err != nil {
-			return err
-		}
+		return e.open()
 	}
 	buffer := eventBuffers.Get().(*[]byte)
 	defer eventBuffers.Put(buffer)
@@ -85,7 +85,8 @@ func (e *events) send(updates []actors.Update) error {
 		b = appendEvent(b, u)
 	}
 	if len(updates) == 0 {
-		b = append(b, "event: heartbeat\ndata:\n\n"...) // a page could not see a comment
+		// A page could not see a comment. A client that ignores the types of events takes this for an empty update.
+		b = appendEvent(append(b, "event: heartbeat\n"...), actors.Update{})
 	}
 	if cap(b) <= maxPooled {
 		*buffer = b
@@ -109,7 +110,8 @@ func (e *events) open() error {
 			"once; give its http.ResponseWriter the method Unwrap or Flush"))
 	}
 	e.isOpen = true
-	return err
+	_, _ = io.WriteString(e.w, ":\n\n") // some proxies hold a header back until the body begins
+	return cmp.Or(err, e.control.Flush())
 }
 
 // appendEvent appends an update as an event.

@@ -55,7 +55,7 @@ func (s localStream) Next(ctx context.Context) ([]actors.Update, error) {
 func (s services) watchTable(ctx context.Context, q *nodev1.WatchTableRequest, send func([]actors.Update) error) error {
 	stream, err := s.Process.WatchTable(ctx, q)
 	if err != nil {
-		return s.errorOfTable(ctx, err)
+		return s.errorOfWatch(ctx, err)
 	}
 	defer stream.Close()
 	waiting, cancel := s.server.closings.during(ctx)
@@ -82,7 +82,17 @@ func (s services) watchTable(ctx context.Context, q *nodev1.WatchTableRequest, s
 		}
 	}
 	if waiting.Err() != nil {
-		err = publicErrorf(connect.CodeUnavailable, "the server is stopping; connect again")
+		err = publicErrorf(connect.CodeUnavailable, "the server is stopping; connect again if the flow goes on")
+	}
+	return s.errorOfWatch(ctx, err)
+}
+
+// errorOfWatch returns the error that a watcher gets. A viewer learns at least that another stream may succeed.
+func (s services) errorOfWatch(ctx context.Context, err error) error {
+	code := connect.CodeOf(err)
+	if isViewer(ctx) && (code == connect.CodeUnavailable || code == connect.CodeFailedPrecondition) {
+		err = publicErrorf(code, "the job does not run, restarts, or has no complete rows yet; connect again later (%s)",
+			hiddenReason)
 	}
 	return s.errorOfTable(ctx, err)
 }

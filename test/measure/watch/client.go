@@ -147,6 +147,8 @@ func eachEvent(body io.Reader, buffer int, f func(line []byte)) error {
 		switch line := lines.Bytes(); {
 		case bytes.HasPrefix(line, []byte("data: ")) && lines.Err() == nil: // an error may have cut the line short
 			f(line)
+		case string(line) == "event: heartbeat":
+			lines.Scan() // its data
 		case string(line) == "event: error" && lines.Scan():
 			return errors.New(string(bytes.TrimPrefix(lines.Bytes(), []byte("data: "))))
 		}

@@ -136,7 +136,9 @@ func (c *tableClient) readEvents(ctx context.Context, url string, s watch.Scope,
 			return fmt.Errorf("%s: %q", a.Status, line+string(rest))
 		}
 		var updates []watch.Update
-		if data, ok := strings.CutPrefix(line, "data: "); ok {
+		if line == "event: heartbeat\n" {
+			_, _ = lines.ReadString('\n') // its data; the next read repeats an error
+		} else if data, ok := strings.CutPrefix(line, "data: "); ok {
 			updates = make([]watch.Update, 1)
 			if err := json.Unmarshal([]byte(data), &updates[0]); err != nil {
 				c.w.fail("right copy", "job %s sends the event %q: %v", c.job, data, err)
