@@ -21,6 +21,6 @@
 // watchers join a new one, and tell their clients to start again.
 //
 // Clients cannot hold up the job. Tasks never wait for a feed, nor a feed for a watcher. A feed reads one page at a
-// time, a pacer limits the CPU time of writes, and the watchers that are furthest behind are cut off when memory is
-// short.
+// time and rests in between, a pacer limits the CPU time of writes, and the watchers that are furthest behind are cut
+// off when memory is short.
 package feed

@@ -47,6 +47,7 @@ type feed struct {
 	owners  []int
 	// These are semaphores for the pages of the whole table, and of keys.
 	pageTurn, keyTurns chan struct{}
+	rest               rest // belongs to the holder of pageTurn
 
 	// The lock of the hub guards the other fields.
 	whole    *topic

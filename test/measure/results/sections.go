@@ -17,7 +17,8 @@ type section struct {
 
 // further names the sections that are not in the manual.
 var further = []string{
-	"flink", "sql", "dbsp-more", "joins", "governor-cluster", "replica", "tune", "tune-simulated", "tiers",
+	"flink", "sql", "dbsp-more", "joins", "watch", "watch-list", "governor-cluster", "replica", "tune",
+	"tune-simulated", "tiers",
 }
 
 // page returns the path of the page that has the section's part.
@@ -55,6 +56,8 @@ var sections = []section{
 	{"joins", 5, target("joins"), "-rounds 3", "-view lefts -n 60000 -orders 2 -rounds 1", "", tables},
 	{"views", 2, target("views"), "-rounds 3", "-rounds 1 -scale 0.02", "views.md", tables},
 	{"wait", 2, target("wait"), "-orders 1000000", "-orders 10000", "", tables},
+	{"watch", 2, target("watch"), "-section fresh,crowd", "-section fresh -quick", "", tables},
+	{"watch-list", 2, target("watch"), "-section list", "-section list -quick", "", tables},
 	{"queues", 10, target("queues"), "-messages 100000", "-messages 1000 -benchtime 2x", "", queuesDigest},
 	{"flights", 2, "make measure NAME=flights IN=%s", `"$IN"`, "examples/flights/data/flights-sample.csv.gz",
 		"", tables},
