@@ -19,8 +19,8 @@ type pacer struct {
 }
 
 const (
-	// A turn takes about this much CPU time, and this much more for each byte.
-	turnCost, byteCost = 12 * time.Microsecond, time.Nanosecond
+	// A turn takes about this much CPU time, and this much more for each byte. With gRPC it takes nearly twice as much.
+	turnCost, byteCost = 24 * time.Microsecond, time.Nanosecond
 	// Turns may use one in cpuShare of the CPUs.
 	cpuShare = 8
 	// burst is the time by which turns may be ahead of their pace.
