@@ -256,3 +256,22 @@ func TestTopicIgnoresOlderInterest(t *testing.T) {
 		}
 	}
 }
+
+// The backlog is over its limit because of one large change, which is no fault of the watchers of other keys.
+func TestLargeChangeCutsOffNoOthers(t *testing.T) {
+	h := NewHub(&model{}, env.NewClock(), slog.New(slog.DiscardHandler))
+	f := newFeed(h, &plan.Step{})
+	defer f.cancel()
+	limits := h.job.Limits()
+	add := func(key byte, bytes int, isIdle bool) *Watcher {
+		w := &Watcher{Request: Request{Step: f.step}, hub: h, topic: f.topicOf(new(servedKey(key))), isIdle: isIdle}
+		h.watchers[w], w.topic.watchers[w] = true, true
+		h.backlog += w.topic.add(1, []*Changes{{size: bytes}}, 0)
+		return w
+	}
+	waiting, writing, stalled := add(1, 2*limits.Backlog, true), add(2, 100, false), add(3, limits.Backlog/2, false)
+	h.enforce(limits)
+	if waiting.err != nil || writing.err != nil || stalled.err == nil {
+		t.Errorf("got the errors %v, %v and %v; want only the last", waiting.err, writing.err, stalled.err)
+	}
+}

@@ -194,7 +194,7 @@ func (h *Hub) enforce(limits memory.WatchLimits) {
 				slowest = w
 			}
 		}
-		if slowest == nil {
+		if slowest == nil || slowest.unread() <= limits.Backlog/len(h.watchers) { // one large commit is the excess
 			break
 		}
 		h.cutOff(slowest, SlowWatchers, errSlow(humanize.IBytes(uint64(slowest.unread()))))
