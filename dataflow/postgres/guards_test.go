@@ -105,6 +105,7 @@ var guardedOptions = map[string]guardedOption{
 	"SplitHotKeys": {option: dataflow.SplitHotKeys()},
 	"Version":      {option: dataflow.Version(2)},
 	"EarlyResults": {option: dataflow.EarlyResults()},
+	"Listable":     {option: dataflow.Listable()},
 	"InOrder":      {dataflow.InOrder(), sorted},
 	"Expire":       {dataflow.Expire(time.Hour), sorted},
 	"AnyOrder": {dataflow.AnyOrder(), func(v verdicts) verdicts {

@@ -128,6 +128,9 @@ func (p program) ask(address, token, request, job string, header ...string) (sta
 		_, _ = io.CopyN(io.Discard, r.Body, 5) // its flags and length
 		err = json.NewDecoder(r.Body).Decode(&first)
 		b = first
+		if strings.Contains(string(b), `"code":"permission_denied"`) { // a stream has its errors in its body
+			r.StatusCode = http.StatusForbidden
+		}
 	} else {
 		b, err = io.ReadAll(r.Body)
 	}
@@ -141,7 +144,9 @@ func (p program) ask(address, token, request, job string, header ...string) (sta
 var (
 	changes = regexp.MustCompile(`^POST |/(Submit|Apply|Stop|Take|Open|Close|Delete|Remove|` +
 		`Rescale|Balance|Drain|Measure|Send)`)
-	private = regexp.MustCompile(`pprof|/tables/|^InspectService|/(ReadLogs|GetRow|TuneJob|ListTiers)$`)
+	private = regexp.MustCompile(`pprof|/tables/|/watch/|^(Inspect|Table)Service|/(ReadLogs|TuneJob|ListTiers)$`)
+	// reads matches the requests for served tables.
+	reads = regexp.MustCompile(`/tables/|/watch/|^TableService`)
 )
 
 // requests returns all routes of a job and of its server, and all methods.
@@ -151,7 +156,8 @@ func requests(job string) []string {
 	}
 	for _, route := range []string{
 		"GET /", "GET /metrics", "GET /healthz", "GET /why", "GET /why?format=json", "GET /workload",
-		"GET /debug/pprof/cmdline", "GET /tables/t/k", "POST /savepoint", "POST /stop",
+		"GET /debug/pprof/cmdline", "GET /tables/t/k", "GET /watch/t", "GET /watch/t/k", "POST /savepoint",
+		"POST /stop",
 	} {
 		all = append(all, strings.Replace(route, "/", "/jobs/"+job+"/", 1))
 	}
@@ -182,7 +188,7 @@ func (p program) checkAll(address, job string, more ...string) (shown []string) 
 			p.Errorf("%s of %s: a stranger gets %d, %s", request, job, status, around(body))
 		}
 		status, body = p.ask(address, read, request, job)
-		isAllowed := isProbe || strings.Contains(request, "/tables/") || request == "TableService/GetRow"
+		isAllowed := isProbe || reads.MatchString(request)
 		if strings.Contains(body, mark) || isAllowed == strings.Contains(body, "only reads served tables") {
 			p.Errorf("%s of %s: a reader gets %d, %s", request, job, status, around(body))
 		}
