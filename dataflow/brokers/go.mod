@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/eclipse/paho.golang v0.24.0
-	github.com/flyball-stream/flyball v0.0.0-20270109172910-1dd6cdba1188
+	github.com/flyball-stream/flyball v0.0.0-20270109200733-be041edba0b2
 	github.com/rabbitmq/amqp091-go v1.17.0
 	github.com/redis/go-redis/v9 v9.24.1
 )

@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/nats
 go 1.27.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270109172910-1dd6cdba1188
+	github.com/flyball-stream/flyball v0.0.0-20270109200733-be041edba0b2
 	github.com/nats-io/nats.go v1.56.0
 	github.com/nats-io/nkeys v0.5.1
 )
