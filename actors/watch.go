@@ -22,7 +22,7 @@ type (
 // Heartbeat is the time after which [Watcher.Next] returns without updates.
 const Heartbeat = feed.Heartbeat
 
-// Errors of watching, besides those of lookups.
+// Errors of [Job.Watch], which may also fail like [Job.ReadRow].
 var (
 	ErrNotListable = inspect.ErrNotListable // the flow lets clients read only single keys of the table
 	ErrWatchLimit  = feed.ErrLimit          // there are too many watchers, or one is too slow

@@ -34,8 +34,8 @@ var ErrWatchLimit = actors.ErrWatchLimit
 // with a Commit. To list the table, stop there. Then follow the changes of each later commit, which no failure takes
 // back.
 //
-// Each loop over the result is a new stream. It ends with an error: that of ctx, [ErrUnavailable] as for [Job.Row], or
-// [ErrWatchLimit]. After the last two, another loop may succeed. A slow loop never holds up the job.
+// Each loop over the result is a new stream. It ends with an error, such as ctx.Err(). After [ErrUnavailable], as for
+// [Job.Row], and after [ErrWatchLimit], another loop may succeed. A slow loop never holds up the job.
 func (j *Job) Watch[K comparable, V any](ctx context.Context, table string) iter.Seq2[TableUpdate[K, V], error] {
 	return watch[K, V](ctx, j, table, nil)
 }

@@ -27,7 +27,7 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/virtual"
 )
 
-// A ring says what the flow rings serves. Record i sets the row of key i % Keys, or deletes it if 7 divides i.
+// A ring has the parameters of the flow rings. Record i sets the row of key i % Keys, or deletes it if 7 divides i.
 type ring struct {
 	Keys, Records int64
 	Rate          float64

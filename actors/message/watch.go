@@ -56,7 +56,7 @@ type (
 		All        []Commit // those with changes, in order
 	}
 
-	// ReadPage asks for committed rows: that of a key, or some of all. The answer is Page.
+	// ReadPage asks for the committed row of a key, or for the next rows of the whole table. The answer is Page.
 	ReadPage struct {
 		Subscription
 		Interest

@@ -31,7 +31,7 @@ func (t tables) GetRow(ctx context.Context, q *nodev1.GetRowRequest) (a *nodev1.
 	return a, err
 }
 
-// WatchTable opens the stream of a table at the job's leader. Its codes are those of GetRow.
+// WatchTable opens the stream of a table at the job's leader. It fails like GetRow.
 func (t tables) WatchTable(ctx context.Context, q *nodev1.WatchTableRequest) (s api.TableStream, err error) {
 	err = t.answer(ctx, q.Name, func(ctx context.Context) (err error) {
 		q := &nodev1.WatchTableRequest{Name: q.Name, Table: q.Table, Key: q.Key}

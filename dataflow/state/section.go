@@ -9,7 +9,7 @@ import (
 // A Section is a part of the keys of a key group: those whose mark lies between First and Last, inclusive. The mark of
 // a key follows from its hash alone. So a scan in sections sees each key once, however the table changes in between.
 //
-// Both indexes of a group are in the order of the marks, so a section costs what its entries do.
+// Both indexes of a group are in the order of the marks, so a scan's time grows only with the section's entries.
 type Section struct{ First, Last uint32 }
 
 // SectionAt returns the section that begins at a mark, and has about n of the keys of a group with total keys. The

@@ -126,7 +126,7 @@ func sizeOf(c message.Commit) int {
 	return size
 }
 
-// signal wakes all who wait for a change of the subscription.
+// signal wakes the goroutines that wait for a change of the subscription.
 func (s *subscription) signal() {
 	close(s.changed)
 	s.changed = make(chan struct{})

@@ -85,7 +85,7 @@ func (l listener) after(want int, statements ...string) {
 	l.want(rows+"revenue_live t", l.answer(rows+"revenue t"))
 }
 
-// TestKeepListenLimits checks what the recipe says about its trigger.
+// TestKeepListenLimits checks the recipe's claims about its trigger.
 func TestKeepListenLimits(t *testing.T) {
 	const (
 		order = "INSERT INTO orders (day, price) VALUES ('2026-03-01', 1)"

@@ -68,7 +68,7 @@ func (r relay) Next(ctx context.Context) (updates []actors.Update, err error) {
 	return updates, nil
 }
 
-// Room implements [TableStream]. The node may have no part of the job, and so no limit of its own.
+// Room implements [TableStream]. It is fixed, because a node without tasks of the job has no memory bound for it.
 func (relay) Room() int { return relayRoom }
 
 // Refuse implements [TableStream]. Only the leader has the job's counters.

@@ -229,7 +229,7 @@ func (w crowd) ends() (n int, end error) {
 	return n, end
 }
 
-// An outcome says what has become of some clients. Those that it does not count have a wrong copy.
+// An outcome counts the clients with a right copy, and the streams that have ended. Any other client has a wrong copy.
 type outcome struct {
 	Clients, Right, Ended int
 	End                   string // the error of one stream
