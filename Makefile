@@ -333,7 +333,7 @@ program = go build -C test/measure -o "$(CURDIR)/bin/measure/" ./$(1) && bin/mea
 BROKER = trap 'test/servers/kafka.sh stop "$(SERVERS)/kafka-measure"' EXIT; \
 	KAFKA_BROKERS=$$(test/servers/kafka.sh start "$(SERVERS)/kafka-measure" 19292); export KAFKA_BROKERS
 
-measure/results: ## Measure all tables of docs/background/results.md and write them there; resumes; needs IN=file (two hours)
+measure/results: ## Measure and write all tables and charts behind docs/background/results.md; resumes; needs IN=file (two hours)
 	export IN="$(IN)"; $(call program,results) $(FLAGS)
 
 measure/bench: ## Run the benchmarks, in out/bench.txt; with FLAGS='-count 6' OLD=file, compare with an earlier run

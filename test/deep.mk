@@ -80,7 +80,7 @@ deep/plain:
 
 PARTS += measure
 about.measure := Test the programs that measure, and compare their rows with those of Flink
-paths.measure := test/measure test/kit/nexmark docs/background/results.md
+paths.measure := test/measure test/kit/nexmark
 deep/measure:
 	$(WITH_SERVERS) $(PART) 'go test -C test/measure $(TEST) ./...' 'go test -C test/measure -tags servers $(TEST) ./...'
 

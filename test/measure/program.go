@@ -30,7 +30,7 @@ type Program[T Trial[R], R any] struct {
 	Name string
 	// Text returns the report on some results in Markdown.
 	Text func([]R) string
-	// Digest returns the short tables of docs/background/results.md, for the file digest.md. It may be nil.
+	// Digest returns the short tables of results/README.md, for the file digest.md. It may be nil.
 	Digest func([]R) string
 	// Draw writes pictures to a directory. It may be nil.
 	Draw func(dir string, results []R) error

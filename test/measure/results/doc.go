@@ -1,5 +1,5 @@
-// Command results runs the measurements of docs/background/results.md, and writes their tables and charts there.
-// Some tables go to its own README.md instead, so that the manual stays short.
+// Command results runs the measurements of docs/background/results.md. It writes their charts beside that page, and
+// their tables into its own README.md, which has the methods.
 //
 //	make measure NAME=results IN=flights-3m.csv.gz
 //	make measure NAME=results FLAGS='-section kafka,failover -again'

@@ -15,15 +15,20 @@ import (
 	"github.com/flyball-stream/flyball/test/measure"
 )
 
+const (
+	tablesPage = "test/measure/results/README.md"
+	chartsDir  = "docs/background"
+)
+
 // publish writes the tables and charts of a section that is done. A quick survey writes to a copy of the page.
 func (v survey) publish(s section) error {
-	path := s.page()
+	path, charts := tablesPage, chartsDir
 	if v.quick {
-		path = v.path(filepath.Base(path))
+		path, charts = v.path(filepath.Base(path)), v.path()
 	}
 	old, err := os.ReadFile(path)
 	if err != nil && v.quick {
-		old, err = os.ReadFile(s.page())
+		old, err = os.ReadFile(tablesPage)
 	}
 	report, reportErr := os.ReadFile(v.path(s.name, cmp.Or(s.report, output)))
 	if err := cmp.Or(err, reportErr); err != nil {
@@ -43,7 +48,7 @@ func (v survey) publish(s section) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(os.WriteFile(path, []byte(page), 0o666), v.draw(s.name, filepath.Dir(path), parts(page)))
+	return cmp.Or(os.WriteFile(path, []byte(page), 0o666), v.draw(s.name, charts, parts(page)))
 }
 
 var (

@@ -39,7 +39,7 @@ func commit(t *testing.T) {
 // TestResume follows two sections through changes of a repository. Section a fails until there is a README.
 func TestResume(t *testing.T) {
 	t.Chdir(t.TempDir())
-	const command, page = `printf %s >>out/ran && printf '| x |\n|---|\n| 1 |\n'`, "docs/background/results.md"
+	const command, page = `printf %s >>out/ran && printf '| x |\n|---|\n| 1 |\n'`, tablesPage
 	two := []section{
 		{"a", 1, command + " && test -e README.md", "a", "A", "", tables}, {"b", 1, command, "b", "B", "", tables},
 	}
@@ -93,12 +93,12 @@ func TestSplice(t *testing.T) {
 	}
 }
 
-// TestPage checks that the page of each section has its part, and that for machines.
+// TestPage checks that the page has a part for each section, and one for the machines.
 func TestPage(t *testing.T) {
 	for _, s := range sections {
 		for _, name := range []string{s.name, "machine"} {
-			if _, err := splice(read("../../../"+s.page()), name, ""); err != nil {
-				t.Errorf("%s: %v", s.page(), err)
+			if _, err := splice(read("README.md"), name, ""); err != nil {
+				t.Error(err)
 			}
 		}
 	}

@@ -1,11 +1,8 @@
 package main
 
-import (
-	"fmt"
-	"slices"
-)
+import "fmt"
 
-// A section is a measurement with a part of a page.
+// A section is a measurement with a part of the page.
 type section struct {
 	name        string
 	minutes     int    // expected on two free cores
@@ -13,20 +10,6 @@ type section struct {
 	full, quick string // quick is empty if there is no short form
 	report      string // file that the command writes to its -out; empty if it prints its results
 	digest      func(report string) string
-}
-
-// further names the sections that are not in the manual.
-var further = []string{
-	"flink", "sql", "dbsp-more", "joins", "watch", "watch-list", "governor-cluster", "replica", "tune",
-	"tune-simulated", "tiers",
-}
-
-// page returns the path of the page that has the section's part.
-func (s section) page() string {
-	if slices.Contains(further, s.name) {
-		return "test/measure/results/README.md"
-	}
-	return "docs/background/results.md"
 }
 
 func target(name string) string { return "make measure NAME=" + name + " FLAGS='%s'" }

@@ -11,5 +11,5 @@
 //   - stall: one long run of that, in which the job cuts the stalled clients off.
 //   - list: the speed of listings, and commits while a large table is listed.
 //
-// The file test/measure/README.md has the method.
+// The file test/measure/results/README.md has the method.
 package main

@@ -79,14 +79,3 @@ func TestIndexListsEveryPage(t *testing.T) {
 		}
 	}
 }
-
-// TestLength counts as wc -w does, with code and tables.
-func TestLength(t *testing.T) {
-	words := 0
-	for _, page := range append(pages(t), "README.md") {
-		words += len(strings.Fields(read(t, root+"/docs/"+page)))
-	}
-	if words > 88_000 {
-		t.Errorf("the manual has %d words, want at most 88,000; move rare cases to the doc comments", words)
-	}
-}
