@@ -179,12 +179,18 @@ func (r *run) pastOf(o Output) (isSteady, isOriginal bool) {
 	return isSteady && !r.hasGoneBack, first == 0
 }
 
+// renamesSplitter reports whether each start renames a step that splits hot keys. The splitter has no alias, so it is a
+// new step then. Like any change, that restarts a backfill which is under way.
+func (r *run) renamesSplitter() bool {
+	return slices.ContainsFunc(r.Steps, func(s Step) bool { return s.Has("Alias") && s.Has("SplitHotKeys") })
+}
+
 // checkMirror checks that a mirror has had only the fills that it needs. It reports whether its rows must add up to its
 // table. Those of a sink that appends do not, if it has missed some, or has got those of another table.
 func (r *run) checkMirror(o Output, m mirrored) (isWhole bool, err error) {
 	isSteady, isOriginal := r.pastOf(o)
 	hasPreload := slices.ContainsFunc(r.releases.Steps, func(s Step) bool { return s.Verb == "Preload" })
-	most := r.release
+	most := r.release + r.newSplitters
 	if o.Has("appends") || isSteady && isOriginal {
 		most = 0
 	}

@@ -78,6 +78,7 @@ type history struct {
 	hasGoneBack       bool // to the savepoint, or after a failover
 	hasLostLag        bool // a disk was lost while the bucket was behind
 	hasAllowedRepeats bool // as a remedy after a failover
+	newSplitters      int  // starts after a deploy at which a splitter of hot keys has had another name
 }
 
 // Play plays a script in virtual time, and fails the test with the script if a check fails. It returns the events that

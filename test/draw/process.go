@@ -210,6 +210,9 @@ func (r *run) start() error {
 		return err
 	}
 	r.process, r.starts = p, r.starts+1
+	if r.release > 0 && r.renamesSplitter() {
+		r.newSplitters++
+	}
 	r.watched.Store(p.Job)
 	var ctx context.Context
 	ctx, p.stop = context.WithCancel(context.Background())
