@@ -22,6 +22,9 @@ func pages(t *testing.T) []string {
 // listenRecipe goes on from start/keep.md, so it has no program, and the tests of flyball-sql follow it.
 const listenRecipe = "recipes/listen.md"
 
+// transferGuide is about flyball-transfer, so it has no program of its own.
+const transferGuide = "guides/transfer.md"
+
 // lessons returns the blocks that tests follow, by page: those that need servers, or the others.
 func lessons(t *testing.T, servers bool) map[string][]markdown.Block {
 	found := map[string][]markdown.Block{}
@@ -30,7 +33,7 @@ func lessons(t *testing.T, servers bool) map[string][]markdown.Block {
 		switch part, _, _ := strings.Cut(page, "/"); {
 		case page == "start/install.md", page == "start/sql.md", page == "start/keep.md": // see install and flyball-sql
 			continue
-		case page == listenRecipe:
+		case page == listenRecipe, page == transferGuide:
 			continue
 		case page == "start/cluster.md": // goes on from the first flow
 			continue
@@ -64,7 +67,8 @@ func TestPagesTeach(t *testing.T) {
 				t.Errorf("docs/%s has no picture", page)
 			}
 		case "guides", "recipes":
-			if page != listenRecipe && !slices.ContainsFunc(append(alone[page], withServers[page]...), isProgram) {
+			isExempt := page == listenRecipe || page == transferGuide
+			if !isExempt && !slices.ContainsFunc(append(alone[page], withServers[page]...), isProgram) {
 				t.Errorf("docs/%s has no whole program", page)
 			}
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/spatial/geojson"
 )
 
-// This file has the recipe for fleets in docs/background/spatial.md.
+// This file has the flow for fleets to which docs/guides/spatial.md links.
 
 type Fix struct {
 	Time     time.Time
