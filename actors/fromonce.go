@@ -74,6 +74,6 @@ func foreseeSpentFrom(ctx context.Context, g *plan.Graph, cfg Config) (bool, err
 // explainSpent adds to the refusal of a start that has ignored From. A remedy with -from would otherwise seem to have
 // no effect.
 func (c Config) explainSpent(err error) error {
-	return fmt.Errorf("%w\n-from %d is ignored, because a start with the label %q has gone back already; to go back "+
-		"again, give a new -from-label", err, c.From, c.FromLabel)
+	return fmt.Errorf("%w\n-from %d is ignored, because a start with the label %q has rolled back already; to roll "+
+		"back again, give a new -from-label", err, c.From, c.FromLabel)
 }

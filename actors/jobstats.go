@@ -248,7 +248,7 @@ func (j *jobStats) setScattered(savepoints []uint64) {
 	defer j.mu.Unlock()
 	j.scattered = ""
 	if len(savepoints) > 0 {
-		j.scattered = fmt.Sprintf("savepoints %v: a part is in the replica of a lost disk alone, and is being copied",
+		j.scattered = fmt.Sprintf("savepoints %v: a part is only in the replica of a lost disk, and is being copied",
 			savepoints)
 	}
 }

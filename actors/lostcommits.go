@@ -9,7 +9,7 @@ import (
 )
 
 // lostCommits describes a start without the commits of a damaged log.
-const lostCommits = "the commit log is damaged; the flow goes back to its checkpoint, and may repeat output"
+const lostCommits = "the commit log is damaged; the flow rolls back to its checkpoint, and may repeat output"
 
 // skipsLog reports whether a run that resumes from a checkpoint, which may be nil, goes without the commits after it.
 // From is the checkpoint that the user has named, or 0.

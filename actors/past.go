@@ -124,7 +124,7 @@ func (s stateReader) logUpTo(ctx context.Context, base *snapshot.Manifest, commi
 }
 
 func unreadCommitError(base *snapshot.Manifest, commit uint64, cause error) error {
-	return fmt.Errorf("read commit %d: %w; to go further back, %s", commit, cause,
+	return fmt.Errorf("read commit %d: %w; to roll back further, %s", commit, cause,
 		operator.Consent{Repeats: true}.Remedy(base.ID))
 }
 

@@ -346,7 +346,7 @@ func TestFailedReadOffersNoRemedy(t *testing.T) {
 				return nil
 			})
 			_, err := f.plan(0, operator.Consent{})
-			if text := fmt.Sprint(err); strings.Contains(text, "the search for a way back has failed") {
+			if text := fmt.Sprint(err); strings.Contains(text, "the search for a commit to roll back to has failed") {
 				searches++
 			} else if !strings.Contains(text, "access denied") {
 				if from, _ := lossy.Remedy(t, err, lossy.Rewrite); from != want {

@@ -79,7 +79,7 @@ func (j *Job) Reread(ctx context.Context, names []string) (tables []string, err 
 // reread passes the request to each source of the tables.
 func (a *attempt) reread(ctx context.Context, tables []string) error {
 	if a.order.Restored.IsFilling() {
-		return errors.New("no source reads while steps are filled; try again after the fill")
+		return errors.New("no source reads while steps are backfilled; try again after the backfill")
 	}
 	for _, s := range a.plan.Graph.Steps {
 		r, ok := operator.As[operator.Rereader](s.End())

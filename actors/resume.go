@@ -196,7 +196,7 @@ func (j *Job) reportRestored(r *restore.Restored, lowered int) {
 		if c.Action != restore.Keep {
 			j.cfg.Logger.Info("changed", "step", c.Step, "action", c.Action, "why", c.Why)
 		} else if c.Why != "" && j.graph.Step(c.Step).Sink != nil {
-			j.cfg.Logger.Warn("the table before a sink is rebuilt", "step", c.Step, "result", c.Why)
+			j.cfg.Logger.Warn("the table upstream of a sink is rebuilt", "step", c.Step, "result", c.Why)
 		}
 	}
 	if lowered > 0 {

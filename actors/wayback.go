@@ -64,8 +64,8 @@ func (v *verdict) addWayBack(ctx context.Context, p *prospect, l *layout, cfg Co
 			w := wayBack{p.reader(cfg), l, cfg, t, lossesIn(v.refusals)}
 			remedies := w.remedies(ctx)
 			if *w.failed != nil { // they might give up output that can be written again
-				remedies = fmt.Sprintf("the search for a way back has failed: %v; start again to get the remedies",
-					*w.failed)
+				remedies = fmt.Sprintf("the search for a commit to roll back to has failed: %v; start again to get "+
+					"the remedies", *w.failed)
 			}
 			task.Err = fmt.Errorf("%w; %s", task.Err, remedies)
 			return
@@ -93,8 +93,8 @@ func (w wayBack) remedies(ctx context.Context) string {
 			}
 		}
 	}
-	return "the flow cannot return to a commit before the loss; to write all output again, start with new state; or " +
-		skip
+	return "the flow cannot roll back to a commit before the loss; to write all output again, start with new " +
+		"state; or " + skip
 }
 
 func describeCost(c operator.Consent) (text string) {

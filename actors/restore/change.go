@@ -33,6 +33,14 @@ const (
 	Refuse Action = "refuse" // the flow does not start
 )
 
+// Text returns the action for people. The constants are released as values in JSON.
+func (a Action) Text() string {
+	if a == Fill {
+		return "backfill"
+	}
+	return string(a)
+}
+
 // losses returns the refusals that are left when the fill has rebuilt what it can. State that follows from the rows of
 // others is no loss, also in a step that has been removed. But no one has asked for its rebuild, so that must not break
 // the updates of a sink that appends.

@@ -63,7 +63,7 @@ func (r *Restored) askCheckers(
 		if c, ok := operator.As[operator.Checker](s.End()); ok {
 			err = operator.Call(func() error { return c.Check(ctx, t) })
 		} else if mayFill && t.GoesBack {
-			err = operator.Differs("the flow goes back to an earlier checkpoint")
+			err = operator.Differs("the flow is rolled back to an earlier checkpoint")
 		}
 
 		if why, ok := errors.AsType[operator.Differs](err); ok && mayFill {

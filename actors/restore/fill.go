@@ -66,9 +66,9 @@ func planFill(c *comparison, forced map[string]string) *filler {
 			continue
 		}
 		if f.resumes {
-			f.courses[i].isFilled, f.courses[i].ofTable, f.courses[i].why = true, true, "its fill goes on"
+			f.courses[i].isFilled, f.courses[i].ofTable, f.courses[i].why = true, true, "its backfill continues"
 		} else if f.forced[s.Name] == "" {
-			f.forced[s.Name] = "the flow has changed before its fill has ended"
+			f.forced[s.Name] = "the flow has changed before its backfill has ended"
 		}
 	}
 	if f.resumes {
@@ -112,7 +112,7 @@ func (f *filler) inputOf(s *plan.Step) (sum course) {
 		from := f.courses[in.From]
 		if from.isStale && !sum.isStale || from.breaks && !sum.breaks {
 			sum.origin = from.origin
-			sum.why = fmt.Sprintf("step %q before it has changed", from.origin)
+			sum.why = fmt.Sprintf("the upstream step %q has changed", from.origin)
 		}
 		sum.isStale, sum.breaks = sum.isStale || from.isStale, sum.breaks || from.breaks
 		sum.ofTable = sum.ofTable || from.ofTable
@@ -274,7 +274,7 @@ func (f *filler) supply(s, to *plan.Step, seen map[int]bool) {
 		case from.HasRows:
 			x.emits = f.hasState(from)
 		case from.NeedsRows || holdsResults(from) && f.leadsOnlyToTables(in.From):
-			f.forced[from.Name] = fmt.Sprintf("step %q behind it is rebuilt", to.Name)
+			f.forced[from.Name] = fmt.Sprintf("the downstream step %q is rebuilt", to.Name)
 		case to.NeedsRows && (from.Sink != nil || f.hasContents(from)), holdsResults(from):
 			f.lost = append(f.lost, Refusal{Step: to.Name, Err: unlistedError(from), IsFinal: true})
 		}

@@ -77,8 +77,8 @@ func (f *filler) repeats(table string) (all []Refusal) {
 		x := f.courses[i]
 		appends := x.isEmpty && !s.NeedsRows && !s.PassesRows && !s.HasRows && s.StreamInputs == 0
 		if appends && !x.isNew && slices.Contains(f.present.before(s.Name, func(string) bool { return false }), table) {
-			all = append(all, Refusal{Step: s.Name, Err: fmt.Errorf("step %q before it is read again, so it would "+
-				"emit all rows a second time; write them to a table with a new name", table)})
+			all = append(all, Refusal{Step: s.Name, Err: fmt.Errorf("the upstream step %q is read again, so this one "+
+				"would emit all rows a second time; write them to a table with a new name", table)})
 		}
 	}
 	return all

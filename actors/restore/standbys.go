@@ -42,8 +42,8 @@ func (r *Restored) FailoverWarnings(g *plan.Graph, store operator.Primary) (all 
 			all = append(all, fmt.Sprintf("the database of step %q has only asynchronous standbys, so a failover may "+
 				"lose rows that the step has appended, and stop the job"+synchronize, s.Name))
 		case s.Source != nil && (!isWithState || outside(db, isSink) != ""):
-			all = append(all, fmt.Sprintf("step %q may read changes that no standby has, and a failover cannot take "+
-				"them back from state and sinks outside that database; from PostgreSQL 17 on, set "+
+			all = append(all, fmt.Sprintf("step %q may read changes that no standby has, and a failover cannot roll "+
+				"them back in state and sinks outside that database; from PostgreSQL 17 on, set "+
 				"synchronized_standby_slots on the primary and sync_replication_slots on the standbys", s.Name))
 		}
 	}

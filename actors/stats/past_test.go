@@ -134,7 +134,7 @@ func TestRooms(t *testing.T) {
 func TestJobsThatWait(t *testing.T) {
 	l := newTimeline()
 	l.Filling, l.Counters[CounterKey{"count", RowsSent}] = true, 1200
-	l.want(t, "is waiting: it fills changed steps with stored rows", "1,200 rows")
+	l.want(t, "is waiting: it backfills changed steps with stored rows", "1,200 rows")
 
 	j := Job{}.Judge(Record{State: VerdictWaiting, LostVoters: []string{"n1", "n3"}})
 	if w := (Job{}).Words(j.Findings[0]); j.Verdict != VerdictWaiting || !strings.HasPrefix(w.Remedy, "start n1, n3") {

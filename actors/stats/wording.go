@@ -306,8 +306,9 @@ var wordings = [endOfKinds]wording{
 			"If none is missing and the wait lasts, follow the remedy at the end of the error")},
 	AwaitsBucket: {CauseOutside, plain("its start needs the bucket"), quoting(bucketRemedy)},
 	NoQuorum: {CauseQuorum, plain("the cluster has no quorum"), func(v view) (string, string) {
-		return fmt.Sprintf("These servers do not answer: %s. Without a majority nothing is committed.", v.Name),
-			fmt.Sprintf("start %s; the job goes on by itself when a majority of the servers is there. If they are "+
+		return fmt.Sprintf("These servers do not answer: %s. Without a quorum, which is a majority of the servers, "+
+				"nothing is committed.", v.Name),
+			fmt.Sprintf("start %s; the job goes on by itself when it has a quorum again. If they are "+
 				"lost for good, see the command nodes recover", v.Name)
 	}},
 	StalledDisk: {CauseDisk, plain("the disk of a node does not answer"), func(v view) (string, string) {
@@ -318,7 +319,7 @@ var wordings = [endOfKinds]wording{
 		return fmt.Sprintf("Nothing has come from %s for some seconds. Tasks and checkpoints wait for it.", v.Name),
 			"nothing if that is a pause; after the tolerance of -network, the job goes on without it"
 	}},
-	Fill: {CauseFill, plain("it fills changed steps with stored rows"), func(v view) (string, string) {
+	Fill: {CauseFill, plain("it backfills changed steps with stored rows"), func(v view) (string, string) {
 		return fmt.Sprintf("Steps have sent %s so far. Sources do not read meanwhile.",
 			counted(v.Count, "row", "rows")), "nothing; the job reads on when all rows are sent"
 	}},

@@ -198,7 +198,7 @@ func ask[Q, A any](
 		case hasHeader(err, apiserver.AloneHeader):
 			return a, fmt.Errorf("ask %s: %w", address, &askError{apiserver.Plain(err), err})
 		case code == connect.CodeUnimplemented && (connect.IsWireError(err) || isServer(ctx, client)):
-			return a, fmt.Errorf("%s runs a release of Flyball that cannot do this; update it", address)
+			return a, fmt.Errorf("%s runs a release of Flyball that cannot do this; upgrade it", address)
 		case code == connect.CodeUnimplemented:
 			return a, fmt.Errorf("%s answers %w; is it a %s?", address, apiserver.Plain(err), c.otherEnd())
 		case code != connect.CodeUnavailable && !(isConnectionLost(err) && isRepeatable(q)):

@@ -153,7 +153,7 @@ func (n *Network) answerHello(c *conn) (first *conn, err error) {
 		err = cmp.Or(n.checkName(c.hello), n.checkNodeID(c.hello))
 	}
 	if err == nil && resumes(c.hello) && p.resumedBy(c.hello) == nil {
-		err = refuse(ErrSession, "%s has taken %s for lost", n.config.Name, c.hello.From)
+		err = refuse(ErrSession, "%s considers %s lost", n.config.Name, c.hello.From)
 	}
 	if err == nil && c.hello.To != "" {
 		first, err = p.match(c)

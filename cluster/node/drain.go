@@ -189,7 +189,7 @@ func (n *Node) remainingWork() (work []string) {
 	}
 	for _, j := range n.rollout.trialsNeeding() {
 		if place.IsOnTrial(j) {
-			work = append(work, "the way back of job "+j.Job.Name)
+			work = append(work, "the old build for a rollback of job "+j.Job.Name)
 		}
 	}
 	for _, j := range n.allJobs() {

@@ -90,7 +90,7 @@ func (q *inquest) begin(n *Node) {
 		}
 	}
 	if err != nil {
-		n.Log.Warn("a job that ends processes may be found late", "err", err)
+		n.Log.Warn("a job that crashes nodes may be found late", "err", err)
 	}
 }
 
@@ -98,7 +98,7 @@ func (q *inquest) begin(n *Node) {
 func (q *inquest) close() {
 	q.stopCapture()
 	if err := q.recorder.Close(); err != nil {
-		q.node.Log.Warn("the next process will take the end of this one for a death", "err", err)
+		q.node.Log.Warn("the next process will take the end of this one for a crash", "err", err)
 	}
 }
 
@@ -133,7 +133,7 @@ func (q *inquest) beat() {
 		q.judge()
 		err := q.recorder.Beat(n.clock.Wall(), q.runs)
 		if err != nil && !hasFailed {
-			n.Log.Warn("a job that ends this process would not be found", "err", err)
+			n.Log.Warn("a job that crashes this process would not be found", "err", err)
 		}
 		hasFailed = err != nil
 	}
@@ -167,7 +167,7 @@ func (q *inquest) visit(r *nodev1.Job, f func() error) error {
 		Checkpoints: place.CheckpointsOf(n.control.State().GetJobs()[r.Name]),
 	}, n.clock.Wall())
 	if err != nil {
-		n.Log.Debug("a death would not count against a job", "job", r.Name, "err", err) // beat warns
+		n.Log.Debug("a crash would not count against a job", "job", r.Name, "err", err) // beat warns
 	}
 	defer leave()
 	crash.Do(r.Name, func() { err = f() })
@@ -206,7 +206,7 @@ func (q *inquest) askMembers() {
 		q.asked[m.Name] = m.Started
 		n.running.Go(func() {
 			if err := q.ask(m); err != nil {
-				n.Log.Debug("a node has not told of the deaths that it knows", "node", m.Name, "err", err)
+				n.Log.Debug("a node has not reported the crashes that it knows of", "node", m.Name, "err", err)
 				env.Wait(n.ctx, beatPeriod)
 				q.mu.Lock()
 				defer q.mu.Unlock()
@@ -337,7 +337,7 @@ func (q *inquest) failGuilty() {
 		r.Reason, r.Summary = s.Cause()+"; "+s.Remedy(), fmt.Sprintf("job %s failed", r.Name)
 		r.Failure = &nodev1.Failure{Kind: place.EndsProcesses, Cause: s.Cause(), Remedy: s.Remedy(), At: s.Last.Line}
 		if err := n.propose(n.rollout.failTrial(r, endCommand(r))); err != nil {
-			n.Log.Info("a job that ends processes has not failed yet", "job", r.Name, "err", err)
+			n.Log.Info("a job that crashes nodes has not been marked as failed yet", "job", r.Name, "err", err)
 			continue
 		}
 		guiltyJob.Hit()

@@ -33,7 +33,7 @@ func inspect[Q interface{ GetName() string }, A any](
 	})
 	if connect.CodeOf(err) == connect.CodeUnimplemented {
 		err = connect.NewError(connect.CodeFailedPrecondition, fmt.Errorf("job %s is led by node %s, whose release of "+
-			"Flyball shows neither records nor state; update the nodes of the job", q.GetName(),
+			"Flyball shows neither records nor state; upgrade the nodes of the job", q.GetName(),
 			n.job(q.GetName()).currentRecord().Lead))
 	}
 	return a, err

@@ -345,7 +345,7 @@ func (n *Node) checkCluster() error {
 		r := j.Job
 		if r.State == nodev1.Job_STATE_RUNNING && slices.Contains(r.Nodes, n.Link.Name) && !place.IsQuiet(j) &&
 			!stores.HasCheckpoint(n.job(r.Name).currentStore(), control.LatestCheckpoint(j)) {
-			return fmt.Errorf("epoch %d of job %s has completed no checkpoint yet", r.Run, r.Name)
+			return fmt.Errorf("job %s has completed no checkpoint yet since it last started or moved", r.Name)
 		}
 	}
 	return n.stores.Ready()

@@ -55,7 +55,7 @@ func readOlderRecord(path string) (*nodev1.Job, error) {
 		return nil, err
 	}
 	if checkName(r.Name) != nil || len(r.Nodes) == 0 || r.Nodes[0] != r.Lead {
-		return nil, errors.New("it has no name, or its lead is not among its nodes")
+		return nil, errors.New("it has no name, or its leader is not among its nodes")
 	}
 	return r, nil
 }

@@ -332,7 +332,7 @@ func testLostCheckpoint(t *testing.T) {
 		}
 	}
 	tc.awaitReady()
-	remedy := fmt.Sprintf("go back to a savepoint (submit with -from %d)", saved)
+	remedy := fmt.Sprintf("roll back to a savepoint (submit with -from %d)", saved)
 	checkRefused(t, errOf(tc.trySubmit("b", "x", "count", -1)), connect.CodeFailedPrecondition, remedy)
 	list, err := tc.client("b").ListCheckpoints(t.Context(), &nodev1.ListCheckpointsRequest{Name: "x"})
 	if len(list.GetCheckpoints()) == 0 || !strings.Contains(fmt.Sprint(list.Warnings), remedy) {

@@ -29,7 +29,7 @@ func (o *rollout) failTrial(r *nodev1.Job, end *controlv1.Command) *controlv1.Co
 		return back
 	}
 	end.SetTrial = place.Verdict(j, controlv1.Trial_STATE_FAILED, r.Reason).SetTrial
-	end.GetEndJob().Reason += fmt.Sprintf("\nbuild %.6s has failed its trial, and the job cannot go back at once; it "+
+	end.GetEndJob().Reason += fmt.Sprintf("\nbuild %.6s has failed its trial, and the job cannot roll back at once; it "+
 		"is tried again under the old program, so keep or put that on the nodes", j.Trial.Build)
 	return end
 }

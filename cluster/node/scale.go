@@ -194,7 +194,7 @@ func (e *epoch) surplusNode() string {
 func (n *Node) checkChanges() error {
 	nodes := n.members.Nodes()
 	if i := slices.IndexFunc(nodes, func(m member.Node) bool { return m.Format < control.ChangeFormat }); i >= 0 {
-		return fmt.Errorf("node %s runs an earlier release of Flyball; update all nodes first", nodes[i].Name)
+		return fmt.Errorf("node %s runs an earlier release of Flyball; upgrade all nodes first", nodes[i].Name)
 	}
 	return nil
 }

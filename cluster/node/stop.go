@@ -114,7 +114,7 @@ func (n *Node) endJob(ctx context.Context, name string, how nodev1.StopJobReques
 func (n *Node) endWithoutLeader(r *nodev1.Job, why error) error {
 	r = proto.CloneOf(r)
 	r.State, r.Reason, r.Ended = nodev1.Job_STATE_CANCELED, "", timestamppb.New(n.clock.Wall())
-	r.Summary = fmt.Sprintf("job %s canceled without its lead: %v", r.Name, api.Plain(why))
+	r.Summary = fmt.Sprintf("job %s canceled without its leader: %v", r.Name, api.Plain(why))
 	return n.propose(endCommand(r))
 }
 

@@ -112,7 +112,7 @@ func (j *job) logTrial(committed *controlv1.Job) {
 		j.log().Error(text)
 	case state != controlv1.Trial_STATE_PASSED || !wasOpen:
 	case t.Reason != "":
-		j.log().Warn("the job keeps a build that has had no proof", "build", t.Build, "why", t.Reason)
+		j.log().Warn("the job keeps a build whose trial was cut short", "build", t.Build, "why", t.Reason)
 	default:
 		j.log().Info("the build has passed its trial", "build", t.Build)
 	}

@@ -80,7 +80,7 @@ func Start(ctx context.Context, cfg Config) (*Set, error) {
 			return nil, err
 		}
 		if step.Source != nil && cfg.Restored.IsFilling() { // for as long as the attempt
-			s.addWait(stats.Wait{Step: step.Name, For: "the fill of changed steps with stored rows", Normal: true})
+			s.addWait(stats.Wait{Step: step.Name, For: "the backfill of changed steps with stored rows", Normal: true})
 		}
 	}
 	return s, nil

@@ -30,8 +30,8 @@ func (l *Leader) handleRowsSent(m message.RowsSent) {
 func (l *Leader) logFill(m *snapshot.Manifest) {
 	switch {
 	case m.IsFilling():
-		l.cfg.Log.Info("filling", "checkpoint", m.ID, "key_groups_left", m.Unsent())
+		l.cfg.Log.Info("backfilling", "checkpoint", m.ID, "key_groups_left", m.Unsent())
 	case l.cfg.Deploy.Restored.IsFilling():
-		l.cfg.Log.Info("filled; the sources go on", "checkpoint", m.ID)
+		l.cfg.Log.Info("the backfill is complete; the sources continue", "checkpoint", m.ID)
 	}
 }

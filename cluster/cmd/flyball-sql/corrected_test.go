@@ -25,7 +25,7 @@ func TestCorrectedOrder(t *testing.T) {
 	released, corrected := read(t, u.dir, "result"), fresh.finish(1)
 
 	plan := u.run(0, "plan job.sql -state state", "its result is corrected", "cannot be rebuilt")
-	compareLines(t, "filled", found(`(?m)^ *(\w+)\S* +fill\b`, plan), found(`(rebuilt_\w+)`, script))
+	compareLines(t, "filled", found(`(?m)^ *(\w+)\S* +backfill\b`, plan), found(`(rebuilt_\w+)`, script))
 	for _, flags := range []string{"-parallelism 1", "-parallelism 2 -drop-state"} {
 		address := port.Reserve(t)
 		p := u.start("run job.sql -state state -stop-timeout 3m -http " + address + " " + flags)

@@ -179,7 +179,7 @@ func TestLeaderOfEarlierRelease(t *testing.T) {
 	if why.GetText() != "as the old leader says" {
 		t.Errorf("ExplainJob: got %v, %v", why, err)
 	}
-	const want = "node old leads job x, and runs a release of Flyball without a status; update it"
+	const want = "node old leads job x, and runs a release of Flyball without a status; upgrade it"
 	r, err := client.GetStatus(t.Context(), &nodev1.GetStatusRequest{Name: "x"})
 	if m := r.GetStatus(); m.GetUnavailable() != want || m.Job.State != nodev1.Job_STATE_RUNNING {
 		t.Errorf("GetStatus: got %v, %v", r, err)

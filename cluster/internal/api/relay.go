@@ -42,7 +42,7 @@ func Relay(c Client, ctx context.Context, q *nodev1.WatchTableRequest) (TableStr
 	defer r.Close()
 	if connect.CodeOf(from.Err()) == connect.CodeUnimplemented {
 		return nil, connect.NewError(connect.CodeUnimplemented, fmt.Errorf("job %s runs a release of Flyball that "+
-			"cannot watch tables; update its nodes", q.Name))
+			"cannot watch tables; upgrade its nodes", q.Name))
 	}
 	return nil, cmp.Or(ctx.Err(), r.failure())
 }

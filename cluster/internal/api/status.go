@@ -32,7 +32,7 @@ func (s services) recordOnly(ctx context.Context, name string, why error) (*node
 		return nil, err
 	}
 	if connect.CodeOf(why) == connect.CodeUnimplemented {
-		why = fmt.Errorf("node %s leads job %s, and runs a release of Flyball without a status; update it", r.Job.Lead,
+		why = fmt.Errorf("node %s leads job %s, and runs a release of Flyball without a status; upgrade it", r.Job.Lead,
 			name)
 	}
 	m := &nodev1.Status{Job: r.Job, Time: timestamppb.New(env.Clock{}.Wall()), Unavailable: Plain(why).Error()}

@@ -116,7 +116,7 @@ func (c *Control) askLeader(ctx context.Context, command *controlv1.Command) (*c
 // the leader can.
 func (c *Control) propose(command *controlv1.Command) *controlv1.Answer {
 	if command.Format > MaxFormat {
-		return newAnswer(0, fmt.Errorf("the leader, node %s, does not know this command and needs an update", c.Name))
+		return newAnswer(0, fmt.Errorf("the leader, node %s, does not know this command and needs an upgrade", c.Name))
 	}
 	if r := command.GetRemoveNode(); r != nil && !r.Back {
 		if err := c.checkAbsent(r.Name); err != nil { // the leader would take the removal back at once

@@ -24,7 +24,7 @@ func (m *stateMachine) Apply(l *raft.Log) any {
 	var c controlv1.Command
 	if err := proto.Unmarshal(l.Data, &c); err != nil || c.Format > MaxFormat {
 		// Nodes that know the command would have another state.
-		return m.setStuck(fmt.Errorf("entry %d of the log has format %d, and this program knows %d: update this node",
+		return m.setStuck(fmt.Errorf("entry %d of the log has format %d, and this program knows %d: upgrade this node",
 			l.Index, c.Format, MaxFormat))
 	}
 	m.mu.Lock()

@@ -67,7 +67,7 @@ func NextState(before *controlv1.State, index uint64, c *controlv1.Command) (*co
 	case 5:
 		return s, applyFormat5(s, c)
 	}
-	return s, fmt.Errorf("a command has format %d, and this program knows %d: update this node", c.Format,
+	return s, fmt.Errorf("a command has format %d, and this program knows %d: upgrade this node", c.Format,
 		MaxFormat)
 }
 

@@ -63,7 +63,7 @@ func CheckJob(j *controlv1.Job, all []Node) error {
 		}
 	}
 	if !IsSaved(j) && !IsQuiet(j) {
-		return fmt.Errorf("epoch %d of job %s has completed no checkpoint yet", r.Run, r.Name)
+		return fmt.Errorf("job %s has completed no checkpoint yet since it last started or moved", r.Name)
 	}
 	return nil
 }

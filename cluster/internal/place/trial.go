@@ -117,7 +117,7 @@ func GoBack(j *controlv1.Job, all []Node, why string) *controlv1.Command {
 	t, c := j.Trial, Verdict(j, failed, why)
 	c.Decision = &controlv1.Command_StartRun{StartRun: &controlv1.StartRun{
 		Name: j.Job.Name, ExpectRun: j.Job.Run, Lead: t.OldNodes[0], Nodes: t.OldNodes,
-		Reason: fmt.Sprintf("went back from build %.6s to %.6s", t.Build, t.OldBuild),
+		Reason: fmt.Sprintf("rolled back from build %.6s to %.6s", t.Build, t.OldBuild),
 	}}
 	return c
 }
@@ -185,7 +185,8 @@ func DescribeTrial(j *controlv1.Job, all []Node) string {
 	old := strings.Join(t.GetOldNodes(), ", ")
 	switch {
 	case IsQuiet(j):
-		return fmt.Sprintf("build %.6s has had no record yet; the update may go on, which closes the way back", t.Build)
+		return fmt.Sprintf("build %.6s has had no record yet; you can continue the upgrade, but cannot roll back "+
+			"afterwards", t.Build)
 	case IsOnTrial(j):
 		return fmt.Sprintf("build %.6s is on trial; keep %s running until it has committed records", t.Build, old)
 	case t == nil || !isRejected(j, all):

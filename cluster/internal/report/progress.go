@@ -43,7 +43,7 @@ func (p *Pace) Observe(s stats.Job, now time.Time) []string {
 	case s.Phase == stats.Waiting && b.Downloaded > 0:
 		phase = "downloaded " + Bytes(b.Downloaded)
 	case phase == "" && s.Fills == 0 && rowsSent(s) > 0:
-		phase = "filling, " + ShortCount(rowsSent(s), "row")
+		phase = "backfilling, " + ShortCount(rowsSent(s), "row")
 	case phase == "" && s.BadRows() != "":
 		phase = "bad rows hold results back"
 	case phase == "" && len(s.Holds) > 0:

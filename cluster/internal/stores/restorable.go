@@ -66,7 +66,7 @@ func (v view) checkRestorable(j *controlv1.Job, from uint64, all []place.StateDi
 	}
 	goBack := ""
 	if len(savepoints) > 0 {
-		goBack = fmt.Sprintf("go back to a savepoint (submit with -from %s), or ", strings.Join(savepoints, " or "))
+		goBack = fmt.Sprintf("roll back to a savepoint (submit with -from %s), or ", strings.Join(savepoints, " or "))
 	}
 	if absent := v.absent(j); len(absent) > 0 {
 		return fmt.Errorf("checkpoint %d of job %s is %w; %sstart %s, which may have the rest", wanted, name, ErrAbsent,

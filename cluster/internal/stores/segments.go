@@ -93,7 +93,7 @@ func (m *Manager) askSegments(
 		case stream.Receive():
 			return stream.Msg().Segment, nil
 		case needsLegacy(stream.Err()):
-			return nil, fmt.Errorf("node %s runs a release that cannot export; update it", node)
+			return nil, fmt.Errorf("node %s runs a release that cannot export; upgrade it", node)
 		}
 		return nil, onNode(node, cmp.Or(stream.Err(), io.ErrUnexpectedEOF))
 	}
