@@ -17,7 +17,7 @@ func CommitsOf(g *plan.Graph, cfg Config) (c stats.Commits) {
 	case sink != "":
 		c.Obstacle = fmt.Sprintf("sink %q does not have cheap commits", sink)
 	case len(obstacles) > 0:
-		c.Obstacle, c.Remedy = describeObstacles(obstacles)
+		c.Obstacle, c.Remedy = cfg.describeObstacles(obstacles)
 	default:
 		c.Least = cfg.CommitGap
 		for _, s := range g.Steps {
@@ -71,10 +71,13 @@ const (
 var obstacleTexts = [...]struct{ cause, remedy string }{
 	microBatches:  {"it works in micro-batches (-batch)", "remove -batch"},
 	noCheckpoints: {"-interval turns the periodic ones off", "remove -interval"},
-	costlyBucket:  {"its checkpoints go to a bucket (-copies-url)", "take checkpoints more often (-interval)"},
+	costlyBucket:  {remedy: "take checkpoints more often (-interval)"}, // the cause names the store
 	laggingBucket: {"its checkpoints are uploaded in the background (-copies-lag)", "remove -copies-lag"},
 	fixedInterval: {"-interval is set, and -latency is not", "remove -interval or add -latency"},
 }
+
+// takesNoCheckpoints reports whether periodic checkpoints are off. Micro-batches schedule theirs themselves.
+func (c Config) takesNoCheckpoints() bool { return c.CheckpointInterval < 0 && c.MicroBatch == nil }
 
 // commitObstacles returns all obstacles, so that one change of the flags removes them. If a bucket rules commits out
 // anyway, it leaves out those whose removal would not help.
@@ -82,7 +85,7 @@ func (c Config) commitObstacles() (all []commitObstacle) {
 	if c.MicroBatch != nil {
 		all = append(all, microBatches)
 	}
-	isOff := c.CheckpointInterval < 0 && c.MicroBatch == nil // micro-batches schedule the checkpoints themselves
+	isOff := c.takesNoCheckpoints()
 	if isOff {
 		all = append(all, noCheckpoints)
 	}
@@ -98,10 +101,18 @@ func (c Config) commitObstacles() (all []commitObstacle) {
 	return all
 }
 
-func describeObstacles(all []commitObstacle) (cause, remedy string) {
+func (c Config) describeObstacles(all []commitObstacle) (cause, remedy string) {
 	var causes, remedies []string
 	for _, o := range all {
-		causes, remedies = append(causes, obstacleTexts[o].cause), append(remedies, obstacleTexts[o].remedy)
+		text := obstacleTexts[o]
+		switch {
+		case o == costlyBucket:
+			text.cause = "its checkpoints go to " + c.Bucket.Words().Kind + " (-copies-url)"
+			if c.Bucket.TakesCommits() {
+				text.cause += " from a cluster"
+			}
+		}
+		causes, remedies = append(causes, text.cause), append(remedies, text.remedy)
 	}
 	return strings.Join(causes, ", and because "), strings.Join(remedies, ", and ")
 }

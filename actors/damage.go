@@ -56,7 +56,7 @@ func describeDamage(reports map[int]message.Report, hasBucket bool) string {
 		case d.Host != "":
 			where, remedy = " on node "+d.Host, "take a new savepoint, and delete this one (checkpoints delete -force)"
 		case hasBucket: // from which a deletion would remove the good copy
-			remedy = "stop the flow, move its state directory away, and start it again from its bucket"
+			remedy = "stop the flow, move its state directory away, and start it again with the same -copies-url"
 		}
 		if lost := d.Health.Savepoints; len(lost) > 0 {
 			return fmt.Sprintf("savepoint %d is damaged%s, and no replica has repaired it; %s", lost[0], where, remedy)

@@ -47,7 +47,7 @@ func (c Config) Validate() error {
 	m.addIf(c.Restart.MaxBackoff < 0, "longest restart backoff %v is negative", c.Restart.MaxBackoff)
 	m.addIf(c.ControlPeriod < 0, "control period %v is negative", c.ControlPeriod)
 	if c.Bucket != nil {
-		m.addIf(c.Bucket.Lag < 0, "the lag %v of the bucket is negative", c.Bucket.Lag)
+		m.addIf(c.Bucket.Lag < 0, "the lag %v of uploads is negative", c.Bucket.Lag)
 	}
 	m.addIf(c.Linger < 0, "linger %v is negative", c.Linger)
 	m.addIf(c.Goals.Latency < 0, "latency goal %v is negative", c.Goals.Latency)

@@ -268,7 +268,7 @@ func TestOtherRemediesForDamage(t *testing.T) {
 			whole := r.store.Objects()[head]
 			r.damage("checkpoints/", -1, true)
 			r.config.State = ""
-			refuse("restore the object")
+			refuse("restore that entry")
 			_ = r.store.Put(t.Context(), head, bytes.NewReader(whole), int64(len(whole)))
 			r.config.State = t.TempDir()
 			work()

@@ -37,7 +37,7 @@ func readIdentity(d volume.Disk, dir string) (i Identity, err error) {
 	err = readRecord(d, filepath.Join(dir, identityName), &i)
 	if errors.Is(err, volume.ErrChecksum) {
 		err = fmt.Errorf("%s: %w; restore it from a copy, or move the directory away to start over or to resume from "+
-			"a bucket", identityName, err)
+			"-copies-url", identityName, err)
 	}
 	return i, err
 }
@@ -142,7 +142,7 @@ func checkFresh(dir string) error {
 		case name == HistoryDir:
 		case isStateFile(name):
 			return fmt.Errorf("it has %s and no file %s; restore that from a copy, or move the "+
-				"directory away to start over or to resume from a bucket", name, identityName)
+				"directory away to start over or to resume from -copies-url", name, identityName)
 		default:
 			return fmt.Errorf("it holds %s, which is not Flyball's; name an empty directory", name)
 		}

@@ -69,6 +69,8 @@ func (b *Bucket) Trouble() string {
 	if b.Failure == "" || b.Waiting < MinReportedWait {
 		return ""
 	}
-	return fmt.Sprintf("output waits for the bucket %s (%v so far): %s", b.Address, b.Waiting.Round(time.Second),
-		b.Failure)
+	return fmt.Sprintf("output waits for %v (%v so far): %s", b.Store(), b.Waiting.Round(time.Second), b.Failure)
 }
+
+// Store returns the words for the bucket in messages.
+func (b *Bucket) Store() Store { return StoreAt(b.Address) }

@@ -94,7 +94,7 @@ func TestQuietTaskMissesNoGoal(t *testing.T) {
 
 func TestTitlesOfCommits(t *testing.T) {
 	for want, f := range map[string]Finding{
-		"the bucket is unavailable":                    {Kind: BucketAway},
+		"the checkpoint store is unavailable":          {Kind: BucketAway},
 		`the service of "totals" holds checkpoints up`: {Kind: PendingOutage, Step: "totals"},
 		"a sink holds checkpoints up":                  {Kind: PendingCommit},
 	} {

@@ -120,13 +120,11 @@ var (
 	slowSinkTitle = titled("the sink %q is slow")
 	creditTitle   = titled("%q gets too few records at a time")
 	goalTitle     = titled("%q cannot meet the latency goal")
-	bucketTitle   = plain("the bucket is unavailable")
 	commitTitle   = titledOr("the sink %q holds checkpoints up", "a sink holds checkpoints up")
 	pendingTitle  = titledOr("the step %q holds checkpoints up", "a checkpoint does not end")
 )
 
 const (
-	bucketRemedy  = "bring the store back, or correct its address or keys; the job goes on by itself"
 	diskRemedy    = "a disk that responds, or a faster one"
 	sinkRemedy    = "a destination that responds, or a faster one"
 	restartRemedy = "if the error comes again, remove its cause; the job resumes from its last commit by itself"
@@ -241,21 +239,21 @@ var wordings = [endOfKinds]wording{
 
 	BucketAway: {CauseOutside, bucketTitle, func(v view) (string, string) {
 		b := &v.Checkpoints.Bucket
-		return fmt.Sprintf("output has waited for the bucket %s for %v: %s", b.Address, b.Waiting.Round(time.Second),
-			b.Failure), bucketRemedy
+		return fmt.Sprintf("output has waited for %v for %v: %s", b.Store(), b.Waiting.Round(time.Second),
+			b.Failure), v.bucketRemedy()
 	}},
 	BucketBehind: {CauseOutside, bucketTitle, func(v view) (string, string) {
 		b := &v.Checkpoints.Bucket
-		return fmt.Sprintf("the bucket %s is %v behind, and output will wait at -copies-lag: %s", b.Address,
-			b.Behind.Round(time.Second), b.Failure), bucketRemedy
+		return fmt.Sprintf("%v is %v behind, and output will wait at -copies-lag: %s", b.Store(),
+			b.Behind.Round(time.Second), b.Failure), v.bucketRemedy()
 	}},
 	PendingUpload: {CauseDisk, diskTitle, func(v view) (string, string) {
 		c := &v.Checkpoints
-		return fmt.Sprintf("checkpoint %d has been uploading to the bucket %s for %v", c.InProgress, c.Bucket.Address,
+		return fmt.Sprintf("checkpoint %d has been uploading to %v for %v", c.InProgress, c.Bucket.Store(),
 			c.Bucket.Waiting.Round(time.Second)), "a store that answers; if it does, " + uploadRemedy
 	}},
 	SlowUpload: {CauseDisk, diskTitle, func(v view) (string, string) {
-		return v.took("for the bucket %s", v.Checkpoints.Bucket.Address), uploadRemedy
+		return v.took("for %v", v.store()), uploadRemedy
 	}},
 	SlowDisk: {CauseDisk, diskTitle, slowDiskText},
 	SlowCommit: {CauseSink, commitTitle, func(v view) (string, string) {
@@ -304,7 +302,8 @@ var wordings = [endOfKinds]wording{
 	AwaitsNodes: {CauseOutside, plain("its nodes or their state are not ready"),
 		quoting("start the nodes that are missing, which the command nodes lists; the job then starts by itself. " +
 			"If none is missing and the wait lasts, follow the remedy at the end of the error")},
-	AwaitsBucket: {CauseOutside, plain("its start needs the bucket"), quoting(bucketRemedy)},
+	AwaitsBucket: {CauseOutside, func(v view) string { return "its start needs " + v.store().Name },
+		func(v view) (string, string) { return v.failed(), v.bucketRemedy() }},
 	NoQuorum: {CauseQuorum, plain("the cluster has no quorum"), func(v view) (string, string) {
 		return fmt.Sprintf("These servers do not answer: %s. Without a quorum, which is a majority of the servers, "+
 				"nothing is committed.", v.Name),
@@ -363,6 +362,12 @@ var wordings = [endOfKinds]wording{
 	CannotTakeOver: {CauseStandby, plain("it cannot take over"),
 		quoting("remove this cause, or start a replica that can lead; this one keeps trying")},
 }
+
+func (v view) store() Store { return v.Checkpoints.Bucket.Store() }
+
+func bucketTitle(v view) string { return v.store().Name + " is unavailable" }
+
+func (v view) bucketRemedy() string { return v.store().Revive + "; the job goes on by itself" }
 
 func waitTitle(v view) string {
 	switch {
@@ -424,7 +429,7 @@ func diskTitle(v view) string {
 	case v.Step != "":
 		return fmt.Sprintf("the disk of %q holds checkpoints up", v.Step)
 	case v.Vertex == "" && v.Checkpoints.Bucket.Address != "":
-		return "the bucket or the disk holds checkpoints up"
+		return v.store().Name + " or the disk holds checkpoints up"
 	}
 	return "the disk holds checkpoints up"
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/secret"
@@ -101,12 +102,21 @@ func (s *settings) bucket(o *Options, job string) (*actors.Bucket, error) {
 	}, nil
 }
 
+// storeWords returns the words for the store of -copies-url. They fit any store if the flag is missing or wrong.
+func (i *invocation) storeWords() stats.Store {
+	u, err := parseStoreURL(i.settings.CopiesURL)
+	if err != nil {
+		return stats.StoreAt("")
+	}
+	return stats.StoreAt(u.Scheme + "://") // the rest may have a password
+}
+
 // checkStandby returns an error for settings with which replicas cannot take turns.
 func (s *settings) checkStandby() error {
 	switch {
 	case !s.Standby:
 	case s.CopiesURL == "":
-		return errors.New("-standby: name the database or bucket that the replicas share, with -copies-url")
+		return errors.New("-standby: name the store that the replicas share, with -copies-url")
 	case s.CopiesLag > 0:
 		return errors.New("-standby: with -copies-lag, the next leader would repeat output; leave that flag out")
 	case len(s.Reread) > 0:

@@ -24,7 +24,7 @@ func TestBucketReplacesState(t *testing.T) {
 		{"run", make(chan os.Signal, 2), "copied to file://" + bucket + " before output"},
 		{"plan", nil, "would download checkpoint 1 from file://" + bucket + "\n"},
 		{"run", nil, "downloading checkpoint 1"},
-		{"run", nil, "to start over, also name a new prefix"},
+		{"run", nil, "to start over, also name a new directory"},
 	} {
 		got := try(t, nil, halves(c.interrupts), c.command+flags+" -state "+t.TempDir())
 		if got.code != ExitOK || !strings.Contains(got.stdout+got.stderr, c.want) {
@@ -73,7 +73,7 @@ func TestWrongBuckets(t *testing.T) {
 		"-copies-url s3://key:hunter2@bucket": "pass keys in the environment",
 		"-copies-url file://backup":           "three slashes",
 		"-copies-url file:///no/such/mount":   "mount its file system",
-		"-copies-lag 1m":                      "name the bucket with -copies-url",
+		"-copies-lag 1m":                      "name the checkpoint store with -copies-url",
 	} {
 		got := try(t, nil, halves(nil), flags+" -out "+t.TempDir())
 		if got.code != ExitUsage || !strings.Contains(got.stderr, want) || strings.Contains(got.stderr, "hunter2") {

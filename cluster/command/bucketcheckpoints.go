@@ -8,6 +8,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/snapshot/remote"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/durable"
 )
 
@@ -21,10 +22,10 @@ func (a *app) needCheckpoints() error { return a.needCheckpointsOr("") }
 // needCheckpointsOr is needCheckpoints with a further choice for the error.
 func (a *app) needCheckpointsOr(other string) error {
 	if s := &a.settings; s.State != "" && s.CopiesURL != "" {
-		a.warn(fmt.Sprintf(`using the state directory %s; for the bucket, pass -state ""`, s.State))
+		a.warn(fmt.Sprintf(`using the state directory %s; for the checkpoints at -copies-url, pass -state ""`, s.State))
 	}
 	if err := a.needState(); err != nil && !a.inBucket() {
-		return usagef("%w%s, or a bucket with -copies-url URL", err, other)
+		return usagef("%w%s, or a checkpoint store with -copies-url URL", err, other)
 	}
 	return nil
 }
@@ -35,15 +36,18 @@ func (a *app) survey(ctx context.Context) (*remote.Bucket, *remote.Survey, error
 	if err != nil {
 		return nil, nil, usagef("-copies-url: %w", err)
 	}
-	defer a.showProgress("listing the bucket", nil)()
+	words := stats.StoreAt(url)
+	defer a.showProgress("listing the checkpoints in "+words.Name, nil)()
 	b := remote.New(store, url, a.logger())
 	s, err := b.Survey(ctx)
 	switch {
 	case err != nil:
+	case s.IsEmpty() && words.IsDatabase:
+		err = fmt.Errorf("%s holds no checkpoints; give the -copies-url and the -job that the flow ran with", url)
 	case s.IsEmpty():
-		err = fmt.Errorf("%s holds no checkpoints; name the prefix that the flow ran with, or its -job", url)
+		err = fmt.Errorf("%s holds no checkpoints; give the -copies-url that the flow ran with", url)
 	case s.IsBehind():
-		a.warn("the bucket is written behind, so sinks may have the output of later checkpoints")
+		a.warn(words.Name + " may be behind the flow, so sinks may have the output of later checkpoints")
 	}
 	return b, s, err
 }
@@ -66,8 +70,8 @@ func (a *app) deleteInBucket(ctx context.Context, id uint64) error {
 	if err := b.DeleteSavepoint(ctx, s, id, a.deleteFlags.Force); err != nil {
 		return fmt.Errorf("delete checkpoint %d: %w", id, err)
 	}
-	return a.printOutcome(id, "is deleted from the bucket; the flow's next start frees its space, or uploads it again "+
-		"if the state directory has it")
+	return a.printOutcome(id, "is deleted from "+b.Words().Name+"; the flow's next start frees its space, or uploads "+
+		"it again if the state directory has it")
 }
 
 func (a *app) exportFromBucket(ctx context.Context, id uint64, path string) error {
@@ -133,6 +137,6 @@ func (a *app) withDownload(ctx context.Context, id uint64, f func(*snapshot.Stor
 
 // errNeedsOwner is the error of a command that would have to write the bucket's catalogue.
 func (a *app) errNeedsOwner(remedy string) error {
-	return usagef("%s: only the owner of a bucket adds to it, and a claim would stop a running flow; %s", a.call(),
-		remedy)
+	return usagef("%s: only the flow itself may add checkpoints at -copies-url, because a second writer would stop "+
+		"it; %s", a.call(), remedy)
 }

@@ -72,8 +72,8 @@ func TestCheckpointsInBucket(t *testing.T) {
 	} {
 		wantRun(t, "checkpoints "+command, ExitFailure, want)
 	}
-	wantRun(t, "checkpoints keep"+flag+"1 june", ExitUsage, "a claim would stop a running flow")
-	wantRun(t, "checkpoints import"+flag+archive, ExitUsage, "a claim would stop a running flow")
+	wantRun(t, "checkpoints keep"+flag+"1 june", ExitUsage, "a second writer would stop it")
+	wantRun(t, "checkpoints import"+flag+archive, ExitUsage, "a second writer would stop it")
 	wantRun(t, "checkpoints list -state "+state+flag, ExitOK, "using the state directory")
 	if !maps.Equal(filesBelow(t, bucket), before) {
 		t.Error("the bucket has changed")
@@ -96,8 +96,8 @@ func TestDamageInBucket(t *testing.T) {
 		wantRun(t, "checkpoints dump"+flag+"1 count", ExitFailure, filepath.Base(path))
 		_ = os.Remove(path)
 	}
-	wantRun(t, "checkpoints list"+flag, ExitFailure, "the object is missing")
-	wantRun(t, "checkpoints show"+flag+"1", ExitFailure, "the object is missing")
+	wantRun(t, "checkpoints list"+flag, ExitFailure, "it is missing")
+	wantRun(t, "checkpoints show"+flag+"1", ExitFailure, "it is missing")
 }
 
 func TestDeleteSavepointInBucket(t *testing.T) {

@@ -188,7 +188,8 @@ func (a *app) saveArchive(id uint64, path string, export func(io.Writer) error) 
 
 func (a *app) importCheckpoint(ctx context.Context, cmd *cli.Command) error {
 	if a.inBucket() {
-		return a.errNeedsOwner("import into -state DIR, and run the flow with that and a new prefix")
+		return a.errNeedsOwner("import into -state DIR, and run the flow with that and a -copies-url that has " +
+			"no checkpoints yet")
 	}
 	if a.settings.State == "" {
 		return usagef("checkpoints import: name the directory to make with -state DIR")

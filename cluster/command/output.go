@@ -55,7 +55,8 @@ func firstLine(text string) string {
 // writeText executes one of the outputs with data as .Of.
 func (a *app) writeText(w io.Writer, text string, data any) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	err := outputs.ExecuteTemplate(t, text, map[string]any{"Of": data, "Now": a.now(), "State": a.settings.State})
+	state := cmp.Or(a.settings.State, a.storeWords().Name)
+	err := outputs.ExecuteTemplate(t, text, map[string]any{"Of": data, "Now": a.now(), "State": state})
 	return cmp.Or(err, t.Flush())
 }
 

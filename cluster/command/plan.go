@@ -66,7 +66,7 @@ func (a *app) plan(ctx context.Context, cmd *cli.Command) error {
 	var start *actors.Resumption
 	err = a.describeBound(&more, p)
 	if a.settings.CopiesURL != "" {
-		describeRequests(&more, p.Graph)
+		describeRequests(&more, p.Graph, a.storeWords())
 	}
 	if err == nil && a.settings.keepsState() {
 		start, err = a.describeResumption(&more, p)
@@ -121,7 +121,7 @@ func (a *app) encode(v any) error {
 }
 
 // describeRequests writes how many requests to a bucket the sources may cause that do not wait for the interval.
-func describeRequests(w io.Writer, g *plan.Graph) {
+func describeRequests(w io.Writer, g *plan.Graph, store stats.Store) {
 	const perCheckpoint = 4
 	for _, s := range g.Steps {
 		if s.Source == nil {
@@ -131,7 +131,7 @@ func describeRequests(w io.Writer, g *plan.Graph) {
 			least, option := p.Pace()
 			perDay := perCheckpoint * int64(24*time.Hour/max(least, time.Millisecond))
 			fmt.Fprintf(w, "\nstep %q starts a checkpoint for its input as often as every %v, which makes up to %s "+
-				"requests a day to the bucket; for fewer, raise %s\n", s.Name, least, report.Number(perDay), option)
+				"requests a day to %s; for fewer, raise %s\n", s.Name, least, report.Number(perDay), store.Name, option)
 		}
 	}
 }

@@ -69,7 +69,7 @@ func TestPlanShowsCommits(t *testing.T) {
 		"-interval 1m -latency 20ms": "at most every 5ms, for -latency 20ms",
 		"-interval 1s":               "every 1s, because -interval is set, and -latency is not",
 		"-batch 1s":                  "only at checkpoints, because it works in micro-batches",
-		"-copies-url " + t.TempDir(): "because its checkpoints go to a bucket",
+		"-copies-url " + t.TempDir(): "because its checkpoints go to a checkpoint store",
 	} {
 		var object struct{ Commits struct{ Text string } }
 		got := try(t, nil, o, "plan -o json "+flags)
@@ -103,7 +103,7 @@ func TestStartNamesFlagsAgainstCommits(t *testing.T) {
 			"remove -batch, and remove -interval or add -latency",
 		},
 		{
-			bucket, ", every 10s, because its checkpoints go to a bucket (-copies-url)",
+			bucket, ", every 10s, because its checkpoints go to a directory (-copies-url)",
 			"take checkpoints more often (-interval)",
 		},
 	} {

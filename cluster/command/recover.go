@@ -98,7 +98,7 @@ func describeRecovery(r *node.Recovery) string {
 		case j.Checkpoint == 0:
 			line("  has no checkpoint here, and begins from the start")
 		case j.Taken.IsZero():
-			line("  resumes from %s, and needs other survivors or its bucket for a part of it", resumePoint(j))
+			line("  resumes from %s, and needs other survivors or its -copies-url for a part of it", resumePoint(j))
 			line("  fails without these; an exported savepoint can then take its place (checkpoints import)")
 		default:
 			line("  resumes from %s", resumePoint(j))

@@ -51,7 +51,7 @@ func placeOfCopy(c *nodev1.StateCopy) string {
 	case c.Kind == nodev1.StateCopy_KIND_SHARED:
 		return "shared directory"
 	case c.Kind == nodev1.StateCopy_KIND_BUCKET:
-		return "bucket"
+		return "checkpoint store"
 	case c.Node == "":
 		return "replica"
 	}

@@ -28,7 +28,7 @@ a|replica on b|checkpoint 9 + 3.0 KiB of log|behind by 1.0 KiB
 a|replica on c|checkpoint 4|being rebuilt, behind by 1m, up to 2.0 MiB to send
 a|shared directory|-|damaged: a  [2Jfile
 unknown node (EFGHJK)|replica|-|missing
-the job|bucket|-|unknown
+the job|checkpoint store|-|unknown
 a note
 `
 	if got := strings.ReplaceAll(replicationText(r), "\t", "|"); got != want {

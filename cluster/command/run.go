@@ -47,7 +47,7 @@ func (a *app) compile(ctx context.Context, cmd *cli.Command) (*plan.Plan, error)
 // compileFlow checks the settings and compiles the flow.
 func (a *app) compileFlow() (*plan.Plan, error) {
 	if a.settings.From != 0 && !a.settings.keepsState() {
-		return nil, usagef("-from %d: needs the state directory, -state DIR", a.settings.From)
+		return nil, usagef("-from %d: needs the state directory, -state DIR, or -copies-url", a.settings.From)
 	}
 
 	g, err := a.build("")

@@ -185,7 +185,7 @@ func TestRefusedStartChangesNothing(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(d.dir, "bucket", "packs")); err != nil {
 		t.Fatal(err)
 	}
-	check(refusal{"", "the object is missing", 16}, t.TempDir())
+	check(refusal{"", "it is missing", 16}, t.TempDir())
 }
 
 // TestRefusedStartSparesOldVersion also plans changes of the flow that runs.

@@ -26,7 +26,7 @@ import (
 
 type tiersFlags struct {
 	Dir     []string   `help:"directories to measure; default the current one, unless -url or -to is set"`
-	URL     string     `flag:"url" help:"bucket to measure; its checkpoints pass through the first -dir"`
+	URL     string     `flag:"url" help:"checkpoint store to measure; its checkpoints pass through the first -dir"`
 	To      []string   `help:"addresses of nodes; each measures its disk, a replica on it, and the shared directory"`
 	Size    surveySize `default:"1GB" help:"size of the largest checkpoint"`
 	Picture string     `help:"draw the result into this SVG file"`
@@ -57,7 +57,7 @@ func (a *app) tiersCommand() *cli.Command {
 		name = reserved + name
 	}
 	return &cli.Command{
-		Name: name, Usage: "measure checkpoints, restores and misses in directories, in a bucket and on nodes",
+		Name: name, Usage: "measure checkpoints, restores and misses in directories, at a URL and on nodes",
 		Description: "It works on scratch files of its own and removes them. " +
 			"Flows that use the same disks are slower meanwhile.",
 		Flags: flags(append(paramsIn(f), selectParams(a.clusterFlags, "o", "ca", "cert", "key", "token")...), ""),

@@ -27,7 +27,7 @@ func inherit(ctx context.Context, cluster *controlv1.State, s submission) (i inh
 	}
 	for name, other := range cluster.GetJobs() {
 		if name != s.record.Name && i.identity != "" && other.Identity == i.identity {
-			return i, fmt.Errorf("%s holds the checkpoints of job %s; name another prefix (-copies-url), or delete "+
+			return i, fmt.Errorf("%s holds the checkpoints of job %s; name another place (-copies-url), or delete "+
 				"that job first (cancel -forget)", bucket.URL, name)
 		}
 	}

@@ -321,7 +321,7 @@ func (j *job) forgetInServices(ctx context.Context, r *nodev1.Job) {
 	}
 	if f.config.Bucket != nil {
 		r.Summary += "\nservices keep what they have for the job, such as replication slots, because it can resume " +
-			"from its bucket"
+			"from " + f.config.Bucket.Words().Name
 		return
 	}
 	if err := actors.Release(ctx, f.graph, identity, nil); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/snapshot/remote"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/blob"
 )
 
@@ -30,7 +31,7 @@ func (b Bucket) Describe() Tier {
 	if b.Path != "" {
 		return Tier{Name: b.URL, Survives: dirSurvives(b.Path)}
 	}
-	return Tier{Name: b.URL, Survives: survivesInBucket}
+	return Tier{Name: b.URL, Survives: survivesInStore + stats.StoreAt(b.URL).Name}
 }
 
 // Checkpoint implements [Place].
@@ -83,7 +84,7 @@ func (b Bucket) measure(parent context.Context, bytes int64) (c Checkpoint, err 
 	})
 
 	if left := objects.remove(parent); left != nil {
-		left = fmt.Errorf("remove %s/%s: %w; delete these objects", b.URL, objects.prefix, left)
+		left = fmt.Errorf("remove %s/%s: %w; delete what is left there", b.URL, objects.prefix, left)
 		return c, errors.Join(err, left)
 	}
 	if err == nil {

@@ -16,7 +16,7 @@ const (
 	survivesOnServer    = "the loss of the machine, but not of the file server"
 	survivesInReplica   = "the loss of either node with its disk, but not of most servers"
 	survivesInShared    = "the loss of the job's nodes with their disks, but not of most servers"
-	survivesInBucket    = "the loss of all machines with their disks, but not of the bucket"
+	survivesInStore     = "the loss of all machines with their disks, but not of " // and the name of the store
 )
 
 // A Dir is a directory for checkpoints and for a spill file.

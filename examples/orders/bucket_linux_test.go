@@ -130,7 +130,7 @@ func TestBucketCluster(t *testing.T) {
 // TestBucketTwoProcesses starts a second process on the prefix of a running one. Then that one sleeps, and the first
 // comes back with its outdated directory.
 func TestBucketTwoProcesses(t *testing.T) {
-	const fenced = "let only one process or job use a prefix"
+	const fenced = "let only one process or job keep its checkpoints there"
 	onStores(t, func(x *trial) {
 		dir := x.TempDir()
 		first := x.run(dir)
@@ -241,7 +241,7 @@ func TestBucketMistakes(t *testing.T) {
 		x.wantRefusal(child{x.runArgs(dir), "wrong"}, "check the key in", "AWS_SECRET_ACCESS_KEY")
 		other := []string{"run", "-flow", "large", "-keys", "1", "-out", x.TempDir() + "/", "-state", x.TempDir()}
 		x.wantRefusal(child{append(other, "-copies-url", x.url(x.bucket, prefix)), secretKey},
-			`flow "sums"`, "name another prefix")
+			`flow "sums"`, "name a new prefix")
 
 		intact := x.objects()
 		for _, kind := range []string{"/checkpoints/", "/packs/"} {

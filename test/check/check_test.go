@@ -56,6 +56,10 @@ var rules = map[string]struct {
 		"actors/e.go": `package a; var maps = []string{"map"}; func a() { _ = slices.Contains(maps, s.Kind) }`,
 		"actors/f.go": `package a; func a() { _ = strings.Contains(w.Warning, "collation") }`,
 	}},
+	"store words": {checkStoreWords, map[string]string{
+		"actors/a.go":  `package a; var a, b = errors.New("the bucket is away"), "flyball_bucket_bytes"`,
+		"cluster/a.go": `package a; var a, b = "name a new prefix", "s3://bucket/prefix or postgres://host/db"`,
+	}},
 	"if headers": {checkIfHeaders, map[string]string{
 		"actors/a.go":      `package a; func a() { if done = true; err != nil {}; if n := f(); n > 0 {} }`,
 		"actors/a_test.go": `package a; func a() { if f(); done {}; if s.n++; s.n > 9 {} }`,

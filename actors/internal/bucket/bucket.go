@@ -42,6 +42,9 @@ type Config struct {
 	IsLeased bool
 }
 
+// Words returns the words for the store in messages.
+func (c *Config) Words() stats.Store { return stats.StoreAt(c.URL) }
+
 // CloseIdleConnections calls that method of the store, if it has one. The configuration may be nil.
 func (c *Config) CloseIdleConnections() {
 	if c == nil {
@@ -284,7 +287,7 @@ func (t *Tier) warnOfLostFiles() {
 	}
 	for _, o := range plan.KeptOutside(j.Graph) {
 		if _, err := os.Stat(o.Path); o.Path != "" && err != nil {
-			j.Log.Warn("the files of a step are not on this machine, and the bucket does not have them",
+			j.Log.Warn("the files of a step are not on this machine, and "+t.cfg.Words().Name+" does not have them",
 				"step", o.Step, "what", o.What, "if-lost", o.IfLost)
 		}
 	}
@@ -364,8 +367,8 @@ func (t *Tier) saveProgress(w *remote.Writer, latest *snapshot.Manifest) {
 	m := *latest
 	m.Progress = progress
 	if err := w.Publish(ctx, &m); err != nil {
-		t.job.Log.Warn("the bucket has not learned how much of the last checkpoint is sent, so a run without "+
-			"this state directory repeats more of it", "err", err)
+		t.job.Log.Warn(t.cfg.Words().Name+" has no record of how much of the last checkpoint is sent, so a run "+
+			"without this state directory repeats more of it", "err", err)
 	}
 }
 
@@ -426,11 +429,8 @@ func (t *Tier) AddStats(s *stats.Job) {
 	if !t.covered.IsZero() {
 		b.Behind = now.Sub(t.covered)
 	}
-	switch {
-	case status.Err != nil:
+	if status.Err != nil {
 		b.Failure = status.Err.Error()
-	case status.Silent:
-		b.Failure = "it does not answer"
 	}
 	trouble := b.Trouble()
 	s.Trouble = cmp.Or(trouble, s.Trouble)
@@ -442,7 +442,7 @@ func (t *Tier) AddStats(s *stats.Job) {
 // WarnIfLeft warns if a job goes on from a checkpoint that was copied to a bucket other than c, which may be nil.
 func WarnIfLeft(c *Config, restored *snapshot.Manifest, log *slog.Logger) {
 	if restored != nil && !restored.Final && restored.Bucket != "" && (c == nil || restored.Bucket != c.URL) {
-		log.Warn("checkpoints are no longer copied to a bucket, and a later run from there would repeat "+
-			"output; delete it, or pass -copies-url", "url", restored.Bucket)
+		log.Warn("checkpoints are no longer copied to "+stats.StoreAt(restored.Bucket).Kind+", and a later run from "+
+			"there would repeat output; delete those copies, or pass -copies-url", "url", restored.Bucket)
 	}
 }

@@ -41,7 +41,7 @@ func usesDatabase(g *plan.Graph) bool {
 
 // DescribeLoss says that the store has gone back.
 func (c *Config) DescribeLoss() string {
-	return fmt.Sprintf("the store %s may have lost its latest commits in a failover or a restore", c.URL)
+	return fmt.Sprintf("%v may have lost its latest commits in a failover or a restore", c.Words())
 }
 
 // Server returns the server that has the store, as of the latest survey. It is zero if the store has none.
@@ -71,7 +71,7 @@ func (t *Tier) beginWitness(ctx context.Context, g snapshot.Generation) error {
 // goBack records that the attempt lacks commits, whose numbers it must not use.
 func (t *Tier) goBack(ctx context.Context, g snapshot.Generation, why any) error {
 	t.hasGoneBack = true
-	t.job.Log.Warn("the store may have lost its latest commits; resuming from the last one that it has",
+	t.job.Log.Warn(t.cfg.Words().Name+" may have lost its latest commits; resuming from the last one that it has",
 		"url", t.cfg.URL, "why", why)
 	if err := t.witness.NoteLoss(ctx); err != nil {
 		return err

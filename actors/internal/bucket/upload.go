@@ -124,7 +124,8 @@ func (u *Uploader) Prepare(m *snapshot.Manifest, isAwaited bool, hosts map[strin
 // [Job.Expiry] old, which is half of their time.
 func (u *Uploader) beforeExpiry() (context.Context, context.CancelFunc) {
 	if expiry := u.tier.job.Expiry; expiry > 0 {
-		return context.WithTimeoutCause(u.attempt.Ctx, expiry/2, operator.Unavailable(errExpiring))
+		cause := fmt.Errorf("%s %w", u.tier.cfg.Words().Name, errExpiring)
+		return context.WithTimeoutCause(u.attempt.Ctx, expiry/2, operator.Unavailable(cause))
 	}
 	return context.WithCancel(u.attempt.Ctx)
 }
@@ -136,8 +137,8 @@ func (u *Uploader) endIfLost(err error) {
 	}
 }
 
-var errExpiring = errors.New("the bucket takes so long that the transactions of sinks could expire, so the flow goes " +
-	"back to its last checkpoint")
+var errExpiring = errors.New("takes so long that the transactions of sinks could expire, so the flow restarts from " +
+	"its last checkpoint")
 
 func isOwnershipLost(err error) bool {
 	return errors.Is(err, remote.ErrFenced) || errors.Is(err, remote.ErrVanished) || remote.IsInterrupted(err)
@@ -235,7 +236,8 @@ func (u *Uploader) uploadLatest(ctx context.Context, w *remote.Writer) error {
 		case isOwnershipLost(err):
 			u.attempt.End(err)
 		case ctx.Err() == nil:
-			u.tier.job.Log.Warn("a checkpoint has not reached the bucket; the next one covers it", "err", err)
+			u.tier.job.Log.Warn("a checkpoint has not reached "+u.tier.cfg.Words().Name+"; the next one covers it",
+				"err", err)
 		}
 	})
 	return nil

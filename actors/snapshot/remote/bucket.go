@@ -17,6 +17,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/message"
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/blob"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/remote"
@@ -33,18 +34,23 @@ const (
 	firstPause, longestPause = 100 * time.Millisecond, 5 * time.Second // between two tries
 )
 
-var errStalled = fmt.Errorf("no answer for %v", stallTime)
+var (
+	errStalled = fmt.Errorf("no answer for %v", stallTime)
+	errSilent  = errors.New("it does not answer")
+)
 
 // A Bucket is the place of a flow's checkpoints in a store, for one run of the flow. Any goroutine may use it.
 type Bucket struct {
 	store blob.Store // for reads
 	guard *Guard     // for writes
 	url   string
+	words stats.Store
 	log   *slog.Logger
 	run   string // a ULID that tells this run's owner objects from others
 
 	mu        sync.Mutex
 	isTrusted bool
+	isReached bool                // a request has succeeded, so the address is right
 	owned     snapshot.Generation // of the latest claim that has succeeded, or 0
 	surveyed  operator.Primary    // the server at the latest survey
 	calls     []*call             // the oldest first
@@ -60,9 +66,8 @@ type call struct {
 
 // Status describes the traffic with a bucket.
 type Status struct {
-	// Silent says that a request under way has had no answer for some time. Err is why one is repeated.
-	Silent bool
-	Err    error
+	// Err is why a request under way is repeated, or says that one has had no answer for some time.
+	Err error
 
 	message.Traffic        // of all hosts
 	Checkpoint      uint64 // number of the head
@@ -72,8 +77,13 @@ type Status struct {
 // New returns a bucket. The store may be a [Guard]. The URL is for messages, and has no secrets.
 func New(store blob.Store, url string, log *slog.Logger) *Bucket {
 	guard := guardOf(store)
-	return &Bucket{store: guard.Store, guard: guard, url: url, log: log, run: ulid.Make().String()}
+	return &Bucket{
+		store: guard.Store, guard: guard, url: url, words: stats.StoreAt(url), log: log, run: ulid.Make().String(),
+	}
 }
+
+// Words returns the words for the store in messages.
+func (b *Bucket) Words() stats.Store { return b.words }
 
 // Trust says that address and keys are known to be right. Failed requests are then repeated until their context ends.
 // A successful claim has the same effect.
@@ -83,11 +93,23 @@ func (b *Bucket) Trust() { b.update(func() { b.isTrusted = true }) }
 func (b *Bucket) Status() Status {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s := b.status
+	s, isSilent := b.status, false
 	for _, c := range b.calls {
-		s.Silent, s.Err = s.Silent || time.Since(c.heard) >= silentTime, cmp.Or(s.Err, c.err)
+		isSilent, s.Err = isSilent || time.Since(c.heard) >= silentTime, cmp.Or(s.Err, c.err)
+	}
+	if s.Err == nil && isSilent {
+		s.Err = explainSilence(errSilent, b.surveyed)
 	}
 	return s
+}
+
+// explainSilence adds the likely cause to the error of a request that a server has not answered.
+func explainSilence(err error, server operator.Primary) error {
+	if !server.IsSynchronous {
+		return err
+	}
+	return fmt.Errorf("%w; its commits may wait for a synchronous standby: if pg_stat_replication lacks that, start "+
+		"it, or remove it from synchronous_standby_names and reload the server's configuration", err)
 }
 
 func (b *Bucket) countFailures() (n int) {
@@ -124,8 +146,9 @@ func (b *Bucket) repeat(ctx context.Context, what string, r request) error {
 			return err
 		}
 		if err == nil {
+			b.update(func() { b.isReached = true })
 			if !isFirst {
-				b.log.Info("the bucket answers again", "url", b.url)
+				b.log.Info(b.words.Name+" answers again", "url", b.url)
 			}
 			return nil
 		}
@@ -133,19 +156,22 @@ func (b *Bucket) repeat(ctx context.Context, what string, r request) error {
 			return fmt.Errorf("%s in %s: %w", what, b.url, context.Cause(ctx))
 		}
 
-		var isTrusted bool
+		var isTrusted, isReached bool
 		b.update(func() {
-			isTrusted, c.err = b.isTrusted, err
+			isTrusted, isReached, c.err = b.isTrusted, b.isReached, err
 			b.failures, b.status.Failed = b.failures+1, b.status.Failed+1
 		})
 		switch {
 		case !isTrusted && operator.IsPermanent(err):
 			return fmt.Errorf("%s in %s: %w", what, b.url, err)
+		case !isTrusted && isReached && time.Since(began) >= firstPatience:
+			return fmt.Errorf("%s in %s: %w; run again when %s works", what, b.url, err, b.words.Name)
 		case !isTrusted && time.Since(began) >= firstPatience:
-			return fmt.Errorf("%s in %s: %w; check the address (-copies-url), or run again when the store is back",
-				what, b.url, err)
+			return fmt.Errorf("%s in %s: %w; check the address (-copies-url), or run again when %s is back",
+				what, b.url, err, b.words.Name)
 		case isFirst:
-			b.log.Warn("a request to the bucket has failed, and is repeated", "url", b.url, "request", what, "err", err)
+			b.log.Warn("a request to "+b.words.Name+" has failed, and is repeated",
+				"url", b.url, "request", what, "err", err)
 		}
 		_ = pauses.Pause(ctx) // the next try returns the cause
 	}
@@ -169,7 +195,7 @@ func (b *Bucket) try(ctx context.Context, r request, heard func()) error {
 		}
 	})
 	if err != nil && errors.Is(context.Cause(ctx), errStalled) {
-		return errStalled
+		b.update(func() { err = explainSilence(errStalled, b.surveyed) })
 	}
 	return err
 }

@@ -15,12 +15,12 @@ import (
 
 var (
 	// ErrFenced reports that another process or job owns the bucket now. It is [operator.Permanent].
-	ErrFenced = errors.New("another run of the flow has taken it over; let only one process or job use a prefix")
+	ErrFenced = errors.New("another run of the flow has taken it over; let only one process or job keep its " +
+		"checkpoints there")
 	// ErrContended reports that another run has claimed the bucket at the same time. A later generation may succeed.
 	ErrContended = errors.New("another run of the flow claims it at the same time")
 	// ErrVanished reports that objects of the writer have been deleted. The next claim uploads them again.
-	ErrVanished = errors.New("its objects have been deleted while the flow runs; let no lifecycle rule or other " +
-		"program delete or archive them")
+	ErrVanished = errors.New("its checkpoints have been deleted while the flow runs")
 )
 
 // Config configures a [Writer].
@@ -58,7 +58,7 @@ func (b *Bucket) Claim(ctx context.Context, cfg Config) (*Writer, error) {
 	if isMissing := !slices.Contains(s.owners, owner); isMissing && b.IsFallible() {
 		return nil, b.interrupted(blob.ErrLost)
 	} else if isMissing {
-		return nil, operator.Permanent(fmt.Errorf("claim %s: a list does not show the object that was just written, "+
+		return nil, operator.Permanent(fmt.Errorf("claim %s: a list does not show what was just written, "+
 			"so two runs could not see each other; use a store with consistent lists", b.url))
 	}
 	if IsCheap(b.store) || s.head != nil && s.head.Manifest.HasLogInBucket() {
@@ -125,8 +125,11 @@ func (b *Bucket) checkOwner(own stamp, owners []stamp) error {
 	case b.IsFallible():
 		return b.interrupted(blob.ErrLost)
 	}
-	return fmt.Errorf("write to %s: %w", b.url, ErrVanished)
+	return fmt.Errorf("write to %s: %w", b.url, b.vanished())
 }
+
+// vanished returns [ErrVanished] with its remedy.
+func (b *Bucket) vanished() error { return fmt.Errorf("%w; %s", ErrVanished, b.words.Protect) }
 
 func (b *Bucket) fenced(by stamp) error {
 	return operator.Permanent(fmt.Errorf("write to %s: generation %d: %w", b.url, by.generation, ErrFenced))

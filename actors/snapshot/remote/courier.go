@@ -92,7 +92,7 @@ func (c *Courier) visit(ctx context.Context, owner string, f func(*Bucket) error
 // is not shared, and a head would then list packs that its bucket lacks.
 func (c *Courier) probe(ctx context.Context, b *Bucket, owner string) error {
 	if c.Blobs == nil {
-		return errors.New("its flow has no bucket")
+		return errors.New("its flow has no -copies-url")
 	}
 	if c.seen.Load() == owner {
 		return nil
@@ -109,6 +109,6 @@ func (c *Courier) probe(ctx context.Context, b *Bucket, owner string) error {
 				return nil
 			}
 		}
-		return fmt.Errorf("on this host %s lacks %s, so it is not the leader's bucket", c.URL, owner)
+		return fmt.Errorf("on this host %s lacks %s, so it is not the store that the leader uses", c.URL, owner)
 	}, func() {})
 }

@@ -72,8 +72,8 @@ func (c *crew) carry(
 	refs, err := standIn()
 	isHostsFault := failure != "" && err == nil && c.bucket.countFailures() == before
 	if isHostsFault && c.noteFailure(host) {
-		c.bucket.log.Warn("a host cannot use the bucket, so its state passes through the leader; check its keys and "+
-			"its way to the store", "host", host, "url", c.bucket.url, "err", failure)
+		c.bucket.log.Warn("a host cannot use "+c.bucket.words.Name+", so its state passes through the leader; check "+
+			"that host's access to it", "host", host, "url", c.bucket.url, "err", failure)
 	}
 	return refs, err
 }

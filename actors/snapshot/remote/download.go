@@ -119,12 +119,13 @@ func (d download) fetchSavepoints(ctx context.Context) error {
 		case !k.Version.Savepoint || isSame(k.Info, s.head.info()) && s.damage == nil: // it comes as the head
 			continue
 		case !slices.Contains(s.records, k.Version):
-			d.bucket.log.Warn("a savepoint has been deleted from the bucket", "checkpoint", k.Info.ID, "url", s.url)
+			d.bucket.log.Warn("a savepoint has been deleted from "+d.bucket.words.Name,
+				"checkpoint", k.Info.ID, "url", s.url)
 			continue
 		}
 		if err := d.fetchKept(ctx, k); isDamage(err) {
-			return operator.Permanent(fmt.Errorf("savepoint %d is damaged: %w; restore the object or, to go on "+
-				"without the savepoint, delete %s/%s", k.Info.ID, err, s.url, k.Version))
+			return operator.Permanent(fmt.Errorf("savepoint %d is damaged: %w; restore %s or, to go on without "+
+				"the savepoint, %s", k.Info.ID, err, s.words().Entry, s.adviseDeletion(k)))
 		} else if err != nil {
 			return err
 		}
@@ -225,11 +226,19 @@ func (d download) fetchKept(ctx context.Context, k kept) error {
 	return d.fetch(ctx, r)
 }
 
+// adviseDeletion says how to delete a savepoint. In a database it has no path that other tools could delete.
+func (s *Survey) adviseDeletion(k kept) string {
+	if s.words().IsDatabase {
+		return fmt.Sprintf("delete it (checkpoints delete -force %d, with -copies-url and without -state)", k.Info.ID)
+	}
+	return fmt.Sprintf("delete %s/%s", s.url, k.Version)
+}
+
 // checkPacks returns the damage of a pack that the survey has not found whole.
 func (b *Bucket) checkPacks(s *Survey, packs []pack) error {
 	for _, p := range packs {
 		if o, ok := s.packs[p.Name]; !ok {
-			return b.damage(p.Name, errors.New("the object is missing"))
+			return b.damage(p.Name, errors.New("it is missing"))
 		} else if o.Size != p.Size {
 			return b.damage(p.Name, fmt.Errorf("it has %d bytes, and had %d", o.Size, p.Size))
 		}

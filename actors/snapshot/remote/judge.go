@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/flyball-stream/flyball/actors/snapshot"
+	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
@@ -35,13 +36,13 @@ func (s *Survey) Judge(l Local) (outdated bool, err error) {
 	outdated = s.outdates(l) || s.overrules(l)
 	switch {
 	case s.newest == version{} && l.Latest == nil && len(s.packs)+len(s.records) > 0:
-		err = fmt.Errorf("%s has objects of a flow, but none in %s; restore them, or run with the flow's state "+
+		err = fmt.Errorf("%s has data of a flow, but none in %s; restore that, or run with the flow's state "+
 			"directory; %s", s.url, checkpointsDir, s.startOver())
 		err = operator.StateLost(err)
 	case outdated && l.Latest != nil && (l.IsFixed || l.Latest.Bucket != s.url):
 		err = fmt.Errorf("%s has checkpoint %d, and another run has gone on with checkpoint %d in %s; to resume from "+
-			"the bucket, %s; to resume from the former, name a new prefix (-copies-url)",
-			l.Place, l.Latest.ID, s.newest.Number, s.url, l.Discard)
+			"%s, %s; to resume from the former, %s",
+			l.Place, l.Latest.ID, s.newest.Number, s.url, s.words().Name, l.Discard, s.words().Elsewhere)
 	case outdated && s.damage != nil && !s.maySkipHead(l):
 		err = s.explainDamage(s.damage)
 	case s.damage == nil && s.head != nil && s.head.Behind && !l.AllowRepeats &&
@@ -65,11 +66,11 @@ func (s *Survey) checkIdentity(l Local) error {
 	switch has := s.Identity(); {
 	case s.head == nil:
 	case has.Flow != l.Flow:
-		return fmt.Errorf("%s holds the checkpoints of flow %q, not of %q; name another prefix (-copies-url)",
-			s.url, has.Flow, l.Flow)
+		return fmt.Errorf("%s holds the checkpoints of flow %q, not of %q; %s",
+			s.url, has.Flow, l.Flow, s.words().Elsewhere)
 	case l.ID != "" && has.ID != l.ID:
-		return fmt.Errorf("%s holds the checkpoints of another run of flow %q than %s; name a new prefix "+
-			"(-copies-url) or, to continue that other run, %s", s.url, l.Flow, l.Place, l.Discard)
+		return fmt.Errorf("%s holds the checkpoints of another run of flow %q than %s; %s or, to continue that "+
+			"other run, %s", s.url, l.Flow, l.Place, s.words().Elsewhere, l.Discard)
 	}
 	return nil
 }
@@ -130,8 +131,10 @@ func (s *Survey) explainDamage(damage error) error {
 		back = fmt.Sprintf("or resume from one of the checkpoints %d with -from N -allow-repeats",
 			earlier[max(0, len(earlier)-10):])
 	}
-	return fmt.Errorf("checkpoint %d is damaged: %w; restore the object; or delete it, and run with a state directory "+
-		"that has this checkpoint; %s", s.newest.Number, damage, back)
+	return fmt.Errorf("checkpoint %d is damaged: %w; restore %s; or delete it, and run with a state directory "+
+		"that has this checkpoint; %s", s.newest.Number, damage, s.words().Entry, back)
 }
 
-func (s *Survey) startOver() string { return "to start over, name a new prefix (-copies-url)" }
+func (s *Survey) startOver() string { return "to start over, " + s.words().Elsewhere }
+
+func (s *Survey) words() stats.Store { return stats.StoreAt(s.url) }

@@ -32,11 +32,11 @@ import (
 // first head of a new writer never has a log, even if there was nothing to fold.
 
 // ErrNoLog reports that a bucket has never had the log of a checkpoint, or has lost it.
-var ErrNoLog = errors.New("the bucket does not have them")
+var ErrNoLog = errors.New("the store of -copies-url does not have them")
 
 // ErrHole is the damage of a log that lacks an entry. In a [blob.Fallible] store the log ends there: a writer that had
 // no [Guard] may have appended behind the entries that a failover had taken.
-var ErrHole = errors.New("follows this object, which is missing")
+var ErrHole = errors.New("follows this entry of the log, which is missing")
 
 // IsCheap reports whether a store declares that it takes hundreds of small writes in a second.
 func IsCheap(s blob.Store) bool {

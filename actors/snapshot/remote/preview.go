@@ -94,6 +94,6 @@ func (s *Survey) spares(store *snapshot.Store, number uint64) bool {
 
 // explainNamed adds the remedies to the damage of the checkpoint that the user has named.
 func (s *Survey) explainNamed(number uint64, damage error) error {
-	return operator.Permanent(fmt.Errorf("checkpoint %d is damaged: %w; restore the object, or name another "+
-		"checkpoint (-from); %s", number, damage, s.startOver()))
+	return operator.Permanent(fmt.Errorf("checkpoint %d is damaged: %w; restore %s, or name another "+
+		"checkpoint (-from); %s", number, damage, s.words().Entry, s.startOver()))
 }

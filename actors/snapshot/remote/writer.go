@@ -104,7 +104,7 @@ func (w *Writer) Audit(ctx context.Context) error {
 	maps.DeleteFunc(w.index, func(_ segmentID, at location) bool { return !packs.has(*at.pack) })
 	w.kept = slices.DeleteFunc(w.kept, func(k kept) bool { return !now.hasPacks(k) })
 	if len(w.kept) < before {
-		w.bucket.log.Warn("uploading state again", "url", w.bucket.url, "why", ErrVanished)
+		w.bucket.log.Warn("uploading state again", "url", w.bucket.url, "why", w.bucket.vanished())
 		w.head = nil
 	}
 	return nil
@@ -238,7 +238,8 @@ func (w *Writer) mirrorSavepoints(ctx context.Context) error {
 			err = w.putSegments(ctx, m)
 		}
 		if isDamage(err) || errors.Is(err, snapshot.ErrNotFound) {
-			w.bucket.log.Error("a savepoint cannot be read, so the bucket lacks it", "checkpoint", c.ID, "err", err)
+			w.bucket.log.Error("a savepoint cannot be read, so "+w.bucket.words.Name+" lacks it",
+				"checkpoint", c.ID, "err", err)
 			w.skipped = append(w.skipped, c)
 			continue
 		}

@@ -44,7 +44,8 @@ func (s services) GetJob(ctx context.Context, q *nodev1.GetJobRequest) (*nodev1.
 		r.Copies = append(r.Copies, bucketCopy(checkpoints))
 	case hasBucket:
 		r.Copies = append(r.Copies, &nodev1.StateCopy{Kind: nodev1.StateCopy_KIND_BUCKET})
-		r.Notes = append(r.Notes, "only a running job reports on its bucket; checkpoints list -copies-url reads it")
+		r.Notes = append(r.Notes,
+			"only a running job reports on its checkpoint store; checkpoints list -copies-url reads it")
 	}
 	return &nodev1.GetJobResponse{Job: a.Job, Replication: r}, nil
 }

@@ -159,13 +159,14 @@ func TestVerdicts(t *testing.T) {
 		s := newSample(2, 1)
 		c.change(s)
 		m := s.status()
-		for _, o := range []*nodev1.Overview{Of(m), Of(Public(m))} {
+		ofViewer := strings.ReplaceAll(c.sentence, "the bucket", "the checkpoint store") // who does not get its URL
+		for o, sentence := range map[*nodev1.Overview]string{Of(m): c.sentence, Of(Public(m)): ofViewer} {
 			var causes []string
 			for _, f := range o.Findings {
 				causes = append(causes, f.Cause)
 			}
-			if got := strings.Join(causes, ", "); o.Sentence != c.sentence || got != c.causes {
-				t.Errorf("%d: got %q with %q, want %q with %q", i, o.Sentence, got, c.sentence, c.causes)
+			if got := strings.Join(causes, ", "); o.Sentence != sentence || got != c.causes {
+				t.Errorf("%d: got %q with %q, want %q with %q", i, o.Sentence, got, sentence, c.causes)
 			}
 			if b, err := protojson.Marshal(o); err != nil || len(b) > 3000 {
 				t.Errorf("%d: got %d bytes, %v", i, len(b), err)

@@ -104,14 +104,14 @@ func (c *collector) sendJob(m metricSet, s *stats.Job) {
 }
 
 func sendBucket(m metricSet, b *stats.Bucket) {
-	send(m, "bucket_checkpoint", "Number of the latest checkpoint in the bucket.", int64(b.Checkpoint))
-	send(m, "bucket_bytes", "State in the bucket, of all checkpoints that it keeps.", b.Size)
+	send(m, "bucket_checkpoint", "Number of the latest checkpoint in the checkpoint store.", int64(b.Checkpoint))
+	send(m, "bucket_bytes", "State in the checkpoint store, of all checkpoints that it keeps.", b.Size)
 	send(m, "bucket_behind_seconds", "Age of that checkpoint if later ones may be committed; 0 otherwise.", b.Behind)
-	send(m, "bucket_wait_seconds", "Time for which output has been waiting for the bucket.", b.Waiting)
-	send(m, "bucket_requests_total", "Requests to the bucket.", b.Requests)
-	send(m, "bucket_requests_failed_total", "Requests to the bucket that have failed or stalled.", b.Failed)
-	send(m, "bucket_uploaded_bytes_total", "Bytes written to the bucket.", b.Uploaded)
-	send(m, "bucket_downloaded_bytes_total", "Bytes read from the bucket.", b.Downloaded)
+	send(m, "bucket_wait_seconds", "Time for which output has been waiting for the checkpoint store.", b.Waiting)
+	send(m, "bucket_requests_total", "Requests to the checkpoint store.", b.Requests)
+	send(m, "bucket_requests_failed_total", "Requests to the checkpoint store that have failed or stalled.", b.Failed)
+	send(m, "bucket_uploaded_bytes_total", "Bytes written to the checkpoint store.", b.Uploaded)
+	send(m, "bucket_downloaded_bytes_total", "Bytes read from the checkpoint store.", b.Downloaded)
 }
 
 func (c *collector) sendCheckpoints(m metricSet, s *stats.Checkpoints) {

@@ -39,7 +39,7 @@ func (p *Pace) Observe(s stats.Job, now time.Time) []string {
 	}
 	switch b := &s.Checkpoints.Bucket; {
 	case b.Trouble() != "":
-		phase = "waiting for the bucket"
+		phase = "waiting for " + b.Store().Name
 	case s.Phase == stats.Waiting && b.Downloaded > 0:
 		phase = "downloaded " + Bytes(b.Downloaded)
 	case phase == "" && s.Fills == 0 && rowsSent(s) > 0:

@@ -144,7 +144,7 @@ func (r *Runner) summarize(took time.Duration, err error) {
 	if id := r.restored.Load(); id != 0 && len(s.Tasks) == 0 {
 		r.say(report.Finished(id, s))
 		if r.Engine.Bucket != nil {
-			r.say("to start over, also name a new prefix (-copies-url)")
+			r.say("to start over, also " + r.Engine.Bucket.Words().Elsewhere)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 	virtual.Main(m, 4)
 }
 
-const url = "mem://bucket/flow"
+const url = "s3://bucket/flow" // for the words of messages; the store is in memory
 
 type count = operator.Entry[int64, int64]
 

@@ -41,7 +41,7 @@ export function partsOf(copies: Copy[]): Part[] {
 /** Returns the place of a replica; "" for an original, and for a replica without a node. */
 export function placeOf({ kind, node = '' }: Copy): string {
 	if (kind === 'KIND_SHARED') return 'shared directory';
-	if (kind === 'KIND_BUCKET') return 'bucket';
+	if (kind === 'KIND_BUCKET') return 'checkpoint store';
 	return kind === 'KIND_REPLICA' && node ? `on ${node}` : '';
 }
 
