@@ -106,6 +106,8 @@ func (c Config) describeObstacles(all []commitObstacle) (cause, remedy string) {
 	for _, o := range all {
 		text := obstacleTexts[o]
 		switch {
+		case o == fixedInterval && c.RefusesLatency:
+			text.cause, text.remedy = "-interval is set", "remove -interval"
 		case o == costlyBucket:
 			text.cause = "its checkpoints go to " + c.Bucket.Words().Kind + " (-copies-url)"
 			if c.Bucket.TakesCommits() {

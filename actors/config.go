@@ -38,6 +38,8 @@ type Config struct {
 	// CommitGap is the least time between two commits, if the flow's sinks allow commits between checkpoints; see
 	// [CommitsOf]. By default there are none.
 	CommitGap time.Duration
+	// RefusesLatency says that the user cannot set a latency goal with this policy, so messages do not advise one.
+	RefusesLatency bool
 	// CheckpointTimeout is the time after which a checkpoint is aborted. Default 10 min.
 	CheckpointTimeout time.Duration
 	// TolerateFailures is the number of checkpoints that may fail in a row before the attempt fails. Default 2;

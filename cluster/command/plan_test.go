@@ -96,6 +96,8 @@ func TestStartNamesFlagsAgainstCommits(t *testing.T) {
 		{"", "", ""},
 		{"-interval 10s -latency 1s", "", ""},
 		{"-interval 10s", ", every 10s, " + interval, "remove -interval or add -latency"},
+		{"-governor pid -interval 10s", ", every 10s, because -interval is set", "remove -interval"},
+		{"-governor pid", "", ""},
 		{"-interval -1s -latency 1s", ", because -interval turns the periodic ones off", "remove -interval"},
 		{"-batch 10ms", ", " + batch, "remove -batch"},
 		{
