@@ -33,12 +33,15 @@ var (
 
 // InspectorOf returns the inspector of a job.
 func InspectorOf(j *Job) Inspector {
-	return inspect.New(inspect.Job{Graph: j.graph, Host: j.host, Ended: func() error {
+	ended := func() error {
 		if isClosed(j.ended) {
 			return fmt.Errorf("flow %q %w", j.graph.Flow, ErrNotRunning)
 		}
 		return nil
-	}})
+	}
+	return inspect.New(inspect.Job{
+		Graph: j.graph, Host: j.host, Ended: ended, TakesNoCheckpoints: j.takesNoCheckpoints,
+	})
 }
 
 // StoredState returns a reader of the state that a checkpoint has of a flow.

@@ -36,6 +36,8 @@ type Job struct {
 	tuning *tuning
 	bucket *bucket.Tier // nil if there is none
 
+	takesNoCheckpoints bool // periodic ones; any goroutine may read it
+
 	draining context.Context // ends when Drain is called
 	drain    context.CancelFunc
 	canceled context.Context // ends when Cancel is called
@@ -103,7 +105,7 @@ func New(g *plan.Graph, cfg Config) (*Job, error) {
 // emptyJob returns a job without a configuration, a layout and a host.
 func emptyJob(g *plan.Graph, cfg Config) *Job {
 	j := &Job{graph: g, stats: newJobStats(g.Flow, cfg.Events), ended: make(chan struct{})}
-	j.stats.hasBucket = cfg.Bucket != nil
+	j.stats.hasBucket, j.takesNoCheckpoints = cfg.Bucket != nil, cfg.takesNoCheckpoints()
 	j.tuning = newTuning(j)
 	j.draining, j.drain = context.WithCancel(context.Background())
 	j.canceled, j.cancel = context.WithCancel(context.Background())

@@ -192,7 +192,13 @@ func (t tables) errNotServed(ctx context.Context, table string, stopped []string
 			continue
 		}
 		_, err := t.askJob(ctx, &nodev1.GetRowRequest{Name: name, Table: table})
-		if connect.CodeOf(err) != connect.CodeNotFound {
+		switch {
+		case connect.CodeOf(err) == connect.CodeNotFound:
+		case t.node.job(name).currentRecord().State == nodev1.Job_STATE_ENDED:
+			return connect.NewError(connect.CodeUnavailable, fmt.Errorf("table %q may belong to job %s, which has "+
+				"finished and so serves no tables; to run its flow from the beginning, submit it under another name "+
+				"(-name)", table, name))
+		default:
 			return connect.NewError(connect.CodeUnavailable, fmt.Errorf("table %q may belong to job %s, which does "+
 				"not run; ask again after its deployment, or submit it", table, name))
 		}

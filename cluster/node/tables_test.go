@@ -122,6 +122,26 @@ func testTableRequests(t *testing.T) {
 	check("/tables/latest/7", 200, "7\n")
 }
 
+// TestTableOfFinishedJob follows the remedy.
+func TestTableOfFinishedJob(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		d := &digitReader{testCluster: startCluster(t, "a")}
+		d.interval = 500 * time.Millisecond
+		if _, err := d.trySubmit("a", "x", "serve", 10); err != nil {
+			t.Fatal(err)
+		}
+		d.awaitState("a", "x", nodev1.Job_STATE_ENDED)
+		code, text := call(t, d.http, "GET http://"+d.address("a")+"/tables/latest/7", "")
+		if code != http.StatusServiceUnavailable || !strings.Contains(text, "submit it under another name") {
+			t.Fatalf("got %d %s", code, text)
+		}
+		if _, err := d.trySubmit("a", "y", "serve", -1); err != nil {
+			t.Fatal(err)
+		}
+		d.awaitRise("a")
+	})
+}
+
 func TestTableOfStoppedJobIsUnavailable(t *testing.T) {
 	long.Gate(t)
 	simulate(t, testTableOfStoppedJobIsUnavailable)

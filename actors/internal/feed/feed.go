@@ -3,6 +3,7 @@ package feed
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -29,8 +30,18 @@ const (
 	// Restarting is the reason while nothing else is known.
 	Restarting = "the flow starts, restarts or moves the key"
 	// HeldBack is the reason for a table without complete rows.
-	HeldBack = "the table is held back by a load or a bad row, which the command why names"
+	HeldBack = "the table is held back by an initial load, a backfill or a bad row, which the command why names"
 )
+
+// NoAnswer returns the error for a request that has waited in vain. A table is released only at a checkpoint, so in a
+// job that takes none before its end, it stays held back although its load is over.
+func NoAnswer(obstacle string, takesNoCheckpoints bool) error {
+	if obstacle == HeldBack && takesNoCheckpoints {
+		return fmt.Errorf("%w: the table shows only what a checkpoint has committed, and the run takes none before "+
+			"its end; remove -interval", ErrNoAnswer)
+	}
+	return fmt.Errorf("%w: %s; ask again", ErrNoAnswer, obstacle)
+}
 
 // retryPause is the time between two attempts to subscribe.
 const retryPause = 20 * time.Millisecond

@@ -95,6 +95,8 @@ type Request struct {
 	Key  *operator.ServedKey // nil for the whole table
 	// Ended returns nil until the run has ended, and then an error that says so.
 	Ended func() error
+	// TakesNoCheckpoints says that the job has no periodic ones.
+	TakesNoCheckpoints bool
 }
 
 // Watch returns a watcher, which the caller must close. While the job starts, restarts or moves keys, it waits until

@@ -78,7 +78,7 @@ func (w *Watcher) join(ctx context.Context) error {
 	}
 	w.hub.mu.Lock()
 	defer w.hub.mu.Unlock()
-	return fmt.Errorf("%w: %s; ask again", ErrNoAnswer, t.feed.obstacle)
+	return NoAnswer(t.feed.obstacle, w.TakesNoCheckpoints)
 }
 
 // receive waits for a channel, and reports false if ctx ends or some time passes first.

@@ -27,6 +27,8 @@ type Job struct {
 	Host  *host.Host // of this process
 	// Ended returns nil until the run has ended, and then an error that says so.
 	Ended func() error
+	// TakesNoCheckpoints says that the job has no periodic ones.
+	TakesNoCheckpoints bool
 }
 
 // An Inspector shows the records and the keyed state of a job, on all its hosts. It changes nothing that the job

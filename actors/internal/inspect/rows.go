@@ -134,7 +134,7 @@ func (x Inspector) await(ctx context.Context, ask func() (isAnswered bool, obsta
 		}
 		why = cmp.Or(obstacle, why)
 	}
-	return fmt.Errorf("%w: %s; ask again", ErrNoAnswer, why)
+	return feed.NoAnswer(why, x.job.TakesNoCheckpoints)
 }
 
 func (x Inspector) describeServed() string {

@@ -52,7 +52,7 @@ func (x Inspector) WatchValues(
 func (x Inspector) watch(
 	ctx context.Context, table string, encode func() ([]byte, uint64, error),
 ) (*feed.Watcher, error) {
-	q := feed.Request{Step: x.job.Graph.Step(table), Ended: x.job.Ended}
+	q := feed.Request{Step: x.job.Graph.Step(table), Ended: x.job.Ended, TakesNoCheckpoints: x.job.TakesNoCheckpoints}
 	if encode == nil && !q.Step.IsListable {
 		return nil, fmt.Errorf("table %q is %w; watch one key, or %s", table, ErrNotListable,
 			remedy.Say("give dataflow.Serve the option dataflow.Listable"))
