@@ -97,12 +97,19 @@ func (g Guard) admit(req *http.Request, hosts []string) (Grant, error) {
 		const why = "the token is that of -view-token, which only shows figures; give that of -token, or a certificate"
 		grant.Who += " with the view token"
 		grant.refusals = [rights]string{Read: why, Inspect: why, Records: why, Operate: why}
+		if g.ReadToken != "" {
+			grant.refusals[Read] = "the token is that of -view-token, which only shows figures; give that of -read-token"
+		}
 		return grant, nil
 	case hasToken(req, g.ReadToken):
 		const why = "the token is that of -read-token, which only reads served tables; give that of -token, or a " +
 			"certificate"
 		grant.Who += " with the read token"
 		grant.refusals = [rights]string{View: why, Inspect: why, Records: why, Operate: why}
+		if g.ViewToken != "" {
+			grant.refusals[View] = "the token is that of -read-token, which only reads served tables; give that of " +
+				"-view-token"
+		}
 		return grant, nil
 	case !g.IsOpen():
 		return grant.refuseAll(connect.CodeUnauthenticated, g.whyUnauthorized(req))
@@ -132,20 +139,26 @@ func isLocal(req *http.Request) bool {
 	return IsLoopback(req.RemoteAddr) && req.Header.Get("Forwarded") == "" && req.Header.Get("X-Forwarded-For") == ""
 }
 
+// whyUnauthorized names each token that the server has, because the guard does not know which right a route needs.
 func (g Guard) whyUnauthorized(req *http.Request) string {
-	flag := "-token"
-	switch {
-	case g.Token != "":
-	case g.ViewToken != "" && g.ReadToken != "":
-		flag = "-view-token or -read-token"
-	case g.ViewToken != "":
-		flag = "-view-token"
-	case g.ReadToken != "":
-		flag = "-read-token"
+	var limited []string
+	if g.ReadToken != "" {
+		limited = append(limited, "-read-token for served tables")
 	}
+	if g.ViewToken != "" {
+		limited = append(limited, "-view-token for figures")
+	}
+	flags := limited
+	if g.Token != "" || limited == nil {
+		flags = append([]string{"-token"}, limited...)
+	}
+	flag := strings.Join(flags, ", or ")
+
 	switch {
 	case tokenOf(req) != "":
 		return "the token is wrong: give the one that the server was started with (" + flag + ")"
+	case g.TLS && limited != nil:
+		return "this needs a client certificate, or the node's token (" + flag + ")"
 	case g.TLS:
 		return "this needs a client certificate, or the node's token"
 	}
