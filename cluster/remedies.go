@@ -95,3 +95,6 @@ func explained(err error, text string) error {
 func (e *explainedError) Error() string { return e.text }
 
 func (e *explainedError) Unwrap() error { return e.err }
+
+// HasRemedy implements [command.Explained].
+func (e *explainedError) HasRemedy() {}

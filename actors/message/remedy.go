@@ -3,6 +3,7 @@ package message
 import (
 	"errors"
 	"io/fs"
+	"net"
 	"syscall"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -29,13 +30,30 @@ func (e *TaskError) Remedy() string {
 			remedy.Say(remedy.DropBad) + "."
 	}
 	if errors.As(e.Err, new(*fs.PathError)) || errors.As(e.Err, new(syscall.Errno)) {
-		return remedies[e.Kind].system
+		return e.systemRemedy()
 	}
 	if e.Kind == User {
 		return remedy.Say("The step failed. Fix it and rerun; with -state the flow resumes from its last " +
 			"commit. If bad records are the cause, dataflow.TryMap can send them to a stream.")
 	}
 	return remedies[e.Kind].record
+}
+
+// systemRemedy returns the remedy for an error of the operating system.
+func (e *TaskError) systemRemedy() string {
+	text, isConnector := remedies[e.Kind].system, e.Kind == Source || e.Kind == Sink
+	switch network, isNetwork := errors.AsType[*net.OpError](e.Err); {
+	case isNetwork && network.Op == "listen":
+		return listenRemedy
+	case isNetwork && isConnector:
+		text = networkRemedy
+	case e.Kind == Sink && errors.Is(e.Err, fs.ErrPermission):
+		text = "The sink cannot be written. Check that this user may write there, then rerun."
+	}
+	if isConnector && !operator.IsPermanent(e.Err) {
+		text += restartsRemedy
+	}
+	return text
 }
 
 // remedies has the remedies for other kinds of failure: one for errors of the operating system, such as a missing file,
@@ -46,21 +64,19 @@ var remedies = map[Kind]struct{ system, record string }{
 			"accessible, then rerun.",
 	},
 	Source: {
-		"The source cannot be read. Check that it exists and is readable, then rerun. " +
-			"-restart-attempts and -restart-backoff set how long a flow keeps trying.",
+		"The source cannot be read. Check that it exists and is readable, then rerun.",
 		"The input cannot be read as the flow expects. Fix the input or the flow and rerun.",
 	},
 	Sink: {
-		"The sink cannot be written. Check that it exists and has free space, then rerun. " +
-			"-restart-attempts and -restart-backoff set how long a flow keeps trying.",
+		"The sink cannot be written. Check that it exists and has free space, then rerun.",
 		"The sink does not accept the output. Remove the cause, in the flow or in the place that it writes to, " +
 			"and rerun; with -state the flow resumes from its last commit.",
 	},
 	State: {
 		"The state directory cannot be used. Check that it exists, is writable and has free " +
 			"space and inodes, then rerun.",
-		"State cannot be saved or restored. The command checkpoints list -state DIR shows the " +
-			"checkpoints; -from ID starts from an earlier one.",
+		"State cannot be saved or restored. The command checkpoints list, with the same -state or " +
+			"-copies-url, shows the checkpoints; -from ID starts from an earlier one.",
 	},
 	Unavailable: {serviceRemedy, serviceRemedy},
 	Internal:    {bugRemedy, bugRemedy},
@@ -69,6 +85,13 @@ var remedies = map[Kind]struct{ system, record string }{
 const (
 	serviceRemedy = "A service that the flow reads or writes does not answer. Check its address and whether it runs, " +
 		"then rerun. A flow that has a checkpoint waits for it instead."
+
+	restartsRemedy = " -restart-attempts and -restart-backoff set how long a flow keeps trying."
+
+	networkRemedy = "The connection to a service has failed. Check its address and whether it runs, then rerun."
+
+	listenRemedy = "The step cannot listen at its address. Give it one that is free and that this user may open, " +
+		"then rerun."
 
 	loginRemedy = "The flow cannot log in to a service. Check the address, the credentials and the TLS settings. " +
 		"A running flow waits and reads its secrets again; rerun one that has ended."

@@ -202,7 +202,7 @@ func TestFailureFieldsTravel(t *testing.T) {
 	failed := &TaskError{Flow: "f", Step: "s", Kind: Sink, Err: cause}
 	want := &stats.Failure{
 		Step: "s", Kind: "sink", Cause: `flow "f": step "s": record …: open a: EOF`, Values: []string{"4711"},
-		Remedy: remedies[Sink].system,
+		Remedy: remedies[Sink].system + restartsRemedy,
 	}
 	for _, body := range []any{Failed{Err: failed}, failed} {
 		b, _ := Encode(Letter{Body: body})

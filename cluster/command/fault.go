@@ -26,6 +26,12 @@ func usagef(format string, args ...any) error { return &usageError{fmt.Errorf(fo
 func (e *usageError) Error() string { return e.err.Error() }
 func (e *usageError) Unwrap() error { return e.err }
 
+// An Explained is an error whose text has its remedy already. A custom command gets such errors from cluster.Start.
+type Explained interface {
+	error
+	HasRemedy()
+}
+
 // errAborted reports that the process ends before its work is saved.
 var errAborted = runner.ErrAborted
 
@@ -36,6 +42,9 @@ func (a *app) printError(err error) int {
 		return ExitOK
 	}
 	cause, advice, code := a.describeError(err)
+	if errors.As(err, new(Explained)) {
+		cause, advice = err.Error(), ""
+	}
 	a.printMessage(slog.LevelError, fmt.Sprintf("%s: %s", a.name(), cause+advice))
 	return code
 }
@@ -56,7 +65,8 @@ func (a *app) describeError(err error) (cause, advice string, code int) {
 		return cause, fmt.Sprintf("\nRun \"%s -help\" for the flags.", a.called), ExitUsage
 	}
 
-	if errno.Is(err, syscall.EADDRINUSE) {
+	task, isTask := errors.AsType[*message.TaskError](err)
+	if errno.Is(err, syscall.EADDRINUSE) && !isTask { // the address of a step is not in these flags
 		advice += "\nAnother process uses this address. Stop it, or choose another one (-listen, -http)."
 	}
 	if refused, ok := errors.AsType[*restore.Error](err); ok {
@@ -67,7 +77,6 @@ func (a *app) describeError(err error) (cause, advice string, code int) {
 				" that is uncommitted is lost."
 		}
 	}
-	task, isTask := errors.AsType[*message.TaskError](err)
 	if isTask {
 		cause += a.describePanic(task)
 		if remedy := task.Remedy(); remedy != "" {

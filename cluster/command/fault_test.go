@@ -3,12 +3,14 @@ package command
 import (
 	"errors"
 	"io/fs"
+	"net"
 	"runtime/debug"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/flyball-stream/flyball/actors/message"
+	"github.com/flyball-stream/flyball/dataflow/operator"
 )
 
 // TestRemedies checks that errors of the operating system have other remedies than wrong records.
@@ -22,13 +24,24 @@ func TestRemedies(t *testing.T) {
 		{message.Source, system, "Check that it exists and is readable"},
 		{message.Source, errors.New("the header has no column x"), "Fix the input or the flow"},
 		{message.Input, errors.New("line 3: want two columns"), "dataflow.OnError"},
-		{message.Sink, system, "Check that it exists and has free space"},
+		{message.Sink, system, "Check that this user may write there"},
+		{message.Sink, &fs.PathError{Err: syscall.ENOSPC}, "Check that it exists and has free space"},
+		{message.Sink, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}, "Check its address and whether it runs"},
+		{message.Source, &net.OpError{Op: "listen", Err: syscall.EADDRINUSE}, "Give it one that is free"},
+		{message.Source, system, "-restart-attempts"},
 		{message.Sink, errors.New("a text with a line end"), "in the flow or in the place that it writes to"},
 	}
 	for _, test := range tests {
 		if got := (&message.TaskError{Kind: test.kind, Err: test.err}).Remedy(); !strings.Contains(got, test.says) {
 			t.Errorf("%v: %v: got %q, want %q in it", test.kind, test.err, got, test.says)
 		}
+	}
+}
+
+func TestPermanentErrorAdvisesNoRestarts(t *testing.T) {
+	failure := &message.TaskError{Kind: message.Source, Err: operator.Permanent(&fs.PathError{Err: syscall.ENOENT})}
+	if got := failure.Remedy(); got == "" || strings.Contains(got, "-restart") {
+		t.Errorf("got %q", got)
 	}
 }
 
