@@ -103,7 +103,7 @@ func (a *app) runPlan(ctx context.Context, p *plan.Plan) error {
 
 	c.Engine.Memory, c.Engine.Logger = memory.NewController(a.machine(), a.Env), a.logger()
 	tracing.Add(&c.Engine, a.TracerProvider, p.Graph.Flow, p.Graph.Flow)
-	c.IsServed, c.Print = a.settings.HTTP != "", a.tell
+	c.IsServed, c.Print, c.Replans = a.settings.HTTP != "", a.tell, true
 	pace, expansion := report.NewPace(a.now()), a.newExpansionSaver(c.Engine)
 	c.Observe = func(s stats.Job, now time.Time) {
 		expansion.observe(s, now)

@@ -136,6 +136,9 @@ func TestStandbyFindsOtherPlanner(t *testing.T) {
 	if !strings.Contains(standby.said(), again) {
 		t.Error("the standby has not changed its planner")
 	}
+	if strings.Contains(standby.said(), " failed: read ") {
+		t.Errorf("the standby has called the change of its planner a failure:\n%s", standby.said())
+	}
 	leader = start(plainScript)
 	r.order(leader)
 	leader.stop()

@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"github.com/flyball-stream/flyball/actors"
+	"github.com/flyball-stream/flyball/actors/restore"
 	"github.com/flyball-stream/flyball/actors/snapshot"
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/api"
@@ -67,6 +68,8 @@ type Config struct {
 	IsServed bool
 	// IsFinal is as in [standby.Config].
 	IsFinal func(refusal error) bool
+	// Replans says that the caller runs the flow again after a [restore.PlannerError], which is then no failure.
+	Replans bool
 	// Print gets the messages. Any goroutine calls it.
 	Print func(Message)
 	// Observe gets the job's stats at most once in a [WatchPeriod], and before the summary. It may be nil.
@@ -173,7 +176,9 @@ func (r *Runner) run() error {
 	r.stopped = r.running.Err() != nil
 	stopRecording(err)
 	stopWatching()
-	r.summarize(r.Now().Sub(began), err)
+	if !r.Replans || !errors.As(err, new(*restore.PlannerError)) {
+		r.summarize(r.Now().Sub(began), err)
+	}
 
 	err = cmp.Or(err, r.job.Close())
 	r.Engine.Bucket.CloseIdleConnections()
