@@ -126,11 +126,13 @@ const slowRequest = 3 * time.Second
 // maxPoolWait is the time after which a request is sent again if a pooler has not passed it on.
 const maxPoolWait = 3 * time.Minute
 
-// describeWait returns the process whose lock the process $1 waits for, and whether it waits for a standby. It has no
-// row if the process has ended, or has long waited for its client.
+// describeWait returns the process whose lock the process $1 waits for, and whether either of them waits for a standby.
+// It has no row if the process has ended, or has long waited for its client.
 const describeWait = `
-SELECT CASE WHEN wait_event_type = 'Lock' THEN (pg_blocking_pids(pid))[1] END, (wait_event = 'SyncRep') IS TRUE
-FROM pg_catalog.pg_stat_activity
+SELECT blocker,
+	EXISTS (SELECT FROM pg_catalog.pg_stat_activity s WHERE s.pid IN ($1, blocker) AND s.wait_event = 'SyncRep')
+FROM pg_catalog.pg_stat_activity,
+	LATERAL (SELECT CASE WHEN wait_event_type = 'Lock' THEN (pg_blocking_pids(pid))[1] END) AS b (blocker)
 WHERE pid = $1 AND (wait_event_type = 'Client' AND state_change < now() - interval '3 minutes') IS NOT TRUE`
 
 // watch reports the cause of a slow request, until ctx ends. It closes the socket if the server does not work on the
@@ -183,11 +185,11 @@ func (s *sessions) askAbout(ctx context.Context, pid int32) (c remote.Cause, err
 	var blocker *int32
 	var awaitsStandby bool
 	err = conn.QueryRow(ctx, describeWait, pid).Scan(&blocker, &awaitsStandby)
-	if blocker != nil {
+	if awaitsStandby {
+		c = awaitedStandby(s.db)
+	} else if blocker != nil {
 		c.What = fmt.Sprintf("a lock of process %d in the database %s", *blocker, s.db.address())
 		c.Remedy = endRemedy(*blocker)
-	} else if awaitsStandby {
-		c = awaitedStandby(s.db)
 	}
 	return c, err
 }
