@@ -128,8 +128,8 @@ const (
 	diskRemedy    = "a disk that responds, or a faster one"
 	sinkRemedy    = "a destination that responds, or a faster one"
 	restartRemedy = "if the error comes again, remove its cause; the job resumes from its last commit by itself"
-	uploadRemedy  = "a faster or nearer store, checkpoints less often (-interval), or uploads in the background " +
-		"(-copies-lag)"
+	uploadRemedy  = "a faster or nearer store, checkpoints less often (-interval) or, without standbys, uploads in " +
+		"the background (-copies-lag)"
 	returnRemedy = "a cheaper step, or one that waits less"
 )
 
