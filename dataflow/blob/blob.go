@@ -124,7 +124,7 @@ type Opener func(*url.URL) (Store, error)
 func CheckName(name string) error {
 	if !fs.ValidPath(name) || strings.Contains("/"+name, "/.") || strings.Contains(name, `\`) ||
 		strings.ContainsFunc(name, unicode.IsControl) {
-		return operator.Permanent(fmt.Errorf("invalid name of an object: %q; want one like packs/a-1", name))
+		return operator.Permanent(fmt.Errorf("invalid name for the checkpoint store: %q; want one like packs/a-1", name))
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func (s *spill) showWait() (done func()) {
 	}
 	shown := make(chan func(), 1)
 	timer := time.AfterFunc(5*time.Second, func() {
-		shown <- s.site.Wait("the bucket (-copies-url), which keeps its unsent records")
+		shown <- s.site.Wait("the checkpoint store (-copies-url), which keeps its unsent records")
 	})
 	return func() {
 		if !timer.Stop() {

@@ -50,8 +50,8 @@ func (v *survey) refuseFuture() error {
 		"DROP PUBLICATION IF EXISTS %[1]s", v.slot)
 	cause := fmt.Sprintf("%s; %s, which may no longer exist, and whose keys new rows may have", v.lost.Error(),
 		strings.Join(affected, "; "))
-	return v.requireGaps(cause, "to count again from zero, take a new state directory or prefix, empty the tables "+
-		"that the flow appends to, and run: "+drop)
+	return v.requireGaps(cause, "to count again from zero, start with new state (another -state or -copies-url), "+
+		"empty the tables that the flow appends to, and run: "+drop)
 }
 
 // requireGaps returns the refusal of a loss that the user may accept for one start. Other is a further remedy.

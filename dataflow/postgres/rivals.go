@@ -120,7 +120,7 @@ func admitState(c rival.Claim, census *rival.Census) error {
 		mark = operator.StateLost
 	}
 	return mark(fmt.Errorf("%s, and this new state would repeat its output. To continue that state, "+
-		"start with its directory or bucket; %s. To take over and write all output anew, %s",
+		"start with its -state or -copies-url; %s. To take over and write all output anew, %s",
 		describeRival(c, rivals[0]), coexistRemedy(), retireRemedy(rivals)))
 }
 

@@ -53,7 +53,7 @@ func (s *sink) warnOfEarlierState(
 		effect = "replaces those rows"
 	}
 	warn(fmt.Sprintf("table %s has the output of another state of job %q, and this new state %s; to continue the "+
-		"other one, start with its directory or bucket; if this is another job, %s", t.SQL, at.Job.Name, effect,
+		"other one, start with its -state or -copies-url; if this is another job, %s", t.SQL, at.Job.Name, effect,
 		remedy.Say("name this job with -job or Config.Name")))
 	return nil
 }

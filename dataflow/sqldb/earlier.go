@@ -37,7 +37,7 @@ func (s *sink) warnOfEarlierState(ctx context.Context, c *conn, at operator.Site
 		effect = "replaces those rows"
 	}
 	warn(fmt.Sprintf("table %s has the output of %s, and this new state %s; to continue the other one, start with its "+
-		"directory or bucket; if this is another job, %s", s.target.Table, whose, effect,
+		"-state or -copies-url; if this is another job, %s", s.target.Table, whose, effect,
 		remedy.Say("name this job with -job or Config.Name")))
 	return nil
 }

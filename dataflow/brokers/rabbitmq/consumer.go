@@ -156,7 +156,7 @@ func (c *consumer) warn(transient, mostReturns int64) {
 	if transient > 0 {
 		c.site.Count("transient", transient)
 		c.troubles.Renew(c.site, "transient",
-			fmt.Sprintf("%v has transient messages, which a classic queue loses when the server restarts", c.queue),
+			fmt.Sprintf("%v has transient messages, which a classic queue loses when RabbitMQ restarts", c.queue),
 			"publish them with delivery mode 2, persistent")
 	}
 	if mostReturns >= manyReturns {
@@ -175,15 +175,15 @@ func (c *consumer) explainEnd() error {
 	if c.hasGap {
 		return errors.New("messages have overtaken each other while the window was raised")
 	}
-	c.site.LeaveOut("cancellations", 1, "the server has cancelled the consumer; if the queue was deleted, "+
+	c.site.LeaveOut("cancellations", 1, "RabbitMQ has cancelled the consumer; if the queue was deleted, "+
 		"its messages are lost")
-	return errors.New("the server has cancelled the consumer, as it does when a queue is deleted")
+	return errors.New("RabbitMQ has cancelled the consumer, as it does when a queue is deleted")
 }
 
 // cause adds the remedy for the only precondition that a consumer can fail.
 func (c *consumer) cause(err error) error {
 	if err = c.connection.cause(err); hasCode(err, amqp.PreconditionFailed) {
-		return fmt.Errorf("%w; make the server's consumer_timeout longer than any stall of the flow", err)
+		return fmt.Errorf("%w; make RabbitMQ's consumer_timeout longer than any stall of the flow", err)
 	}
 	return err
 }

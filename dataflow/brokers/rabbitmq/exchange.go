@@ -86,7 +86,7 @@ func (p *publisher) showBlocks(blocks <-chan amqp.Blocking) {
 		end = func() {}
 		if b.Active {
 			end = p.site.WaitFor(fmt.Sprintf("%v, which blocks publishers (%s)", p.exchange, b.Reason),
-				"give the server more memory or disk, or empty its queues")
+				"give RabbitMQ more memory or disk, or empty its queues")
 		}
 	}
 	end()
@@ -114,7 +114,7 @@ func (p *publisher) Publish(ctx context.Context, messages []queue.Outgoing) erro
 func (p *publisher) publish(ctx context.Context, messages []queue.Outgoing) error {
 	rejected, err := p.send(messages)
 	if len(messages) == 1 && hasCode(err, amqp.PreconditionFailed) {
-		messages[0].Refusal = fmt.Errorf("%w; write smaller records, or raise the server's max_message_size", err)
+		messages[0].Refusal = fmt.Errorf("%w; write smaller records, or raise RabbitMQ's max_message_size", err)
 		if err := p.openChannel(); err != nil {
 			return err
 		}
@@ -200,7 +200,7 @@ func (p *publisher) check(m *queue.Outgoing) error {
 		size += 6 + len(name) + len(value)
 	}
 	if limit := p.client.Config.FrameSize; limit > 0 && size > limit {
-		return fmt.Errorf("its headers do not fit the server's frame_max of %d bytes", limit)
+		return fmt.Errorf("its headers do not fit RabbitMQ's frame_max of %d bytes", limit)
 	}
 	return nil
 }

@@ -66,7 +66,7 @@ func (k *keeper) findAbsence(ctx context.Context, j *job) (why string, err error
 		return "", err
 	}
 	if hasRun && !exists {
-		return "the state is not in flyball_keep.flyball_blobs", nil
+		return "the state is not in the database", nil
 	}
 	return "", nil
 }
