@@ -93,7 +93,7 @@ func hotKeysOf[K comparable, T, A, R any](w Windowed[K, T], a agg.Aggregate[T, A
 	case !a.Commutative:
 		h.Obstacle = fmt.Sprintf("aggregate %q is not Commutative", a.Name)
 	case w.keyed.partitioning == plan.Kept:
-		h.Obstacle = "behind KeepKey, all records of a key come from one subtask"
+		h.Obstacle = "downstream of KeepKey, all records of a key come from one subtask"
 	default:
 		h.Possible = true
 	}

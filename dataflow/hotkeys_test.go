@@ -59,7 +59,7 @@ func TestSplitHotKeysRefuses(t *testing.T) {
 		"no merge": `aggregate "count" has no Merge`,
 		"ordered":  `aggregate "count" is not Commutative`,
 		"rolling":  "the step is not an Aggregate",
-		"kept":     "behind KeepKey",
+		"kept":     "downstream of KeepKey",
 	} {
 		want := fmt.Sprintf("step %q: hot keys cannot be split: %s", step, reason)
 		if err == nil || !strings.Contains(err.Error(), want) {

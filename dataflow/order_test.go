@@ -126,6 +126,6 @@ func TestOrderIsDealtAway(t *testing.T) {
 			mapped := dataflow.Map(in, "map", itself, dataflow.Parallelism(c.mapped))
 			dataflow.Rolling(dataflow.KeyBy(mapped, "key", itself), "last", agg.Last[int64]())
 		})
-		checkMissed(t, name, p, c.warns, fmt.Sprintf("step %q deals its records in turn", c.by))
+		checkMissed(t, name, p, c.warns, fmt.Sprintf("step %q distributes its records round-robin", c.by))
 	}
 }

@@ -65,7 +65,7 @@ func (g *Graph) stampSource(retime *plan.Step, disorder time.Duration) error {
 		path, s = append(path, s), g.plan.Steps[in.From]
 	}
 	if by := s.Source.StampedBy; by != "" {
-		return fmt.Errorf("step %q sets the event times of source %q already; use the records behind that step, "+
+		return fmt.Errorf("step %q sets the event times of source %q already; use the output of that step, "+
 			"or read the source twice", by, s.Name)
 	}
 

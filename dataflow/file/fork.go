@@ -74,8 +74,8 @@ func (s *sink) checkForks(restored uint64, tokens []token) error {
 		}
 		paths = slices.DeleteFunc(paths, func(path string) bool { return isNamed[path] || isMissing(path) })
 		if len(paths) > 0 {
-			return operator.Permanent(fmt.Errorf("an earlier start has gone back to checkpoint %d, and has published "+
-				"records that checkpoint %d has in other files; go back to checkpoint %[1]d again, or put back the "+
+			return operator.Permanent(fmt.Errorf("an earlier start has rolled back to checkpoint %d, and has published "+
+				"records that checkpoint %d has in other files; roll back to checkpoint %[1]d again, or put back the "+
 				"files that you moved away for it, and move away these:%[3]s", f.restored, restored, listLines(paths)))
 		}
 	}

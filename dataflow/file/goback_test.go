@@ -133,7 +133,7 @@ func TestRollUndoesGoingBack(t *testing.T) {
 			}
 		}
 		r.durable = latest
-		_, list, _ := strings.Cut(r.wantRefusal("go back to checkpoint 2 again").Error(), "these:\n")
+		_, list, _ := strings.Cut(r.wantRefusal("roll back to checkpoint 2 again").Error(), "these:\n")
 		for line := range strings.Lines(list) {
 			noError(t, os.Remove(strings.TrimSpace(line)))
 		}

@@ -64,7 +64,7 @@ func (s Server) connect(ctx context.Context, site operator.Site) (*conn, error) 
 		nats.ClosedHandler(func(nc *nats.Conn) { fail(explain(cmp.Or(nc.LastError(), errSilent))) }),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			if errors.Is(err, nats.ErrBadHeaderMsg) {
-				site.LeaveOut("bad_headers", 1, "messages were read without their malformed headers; mend the sender")
+				site.LeaveOut("bad_headers", 1, "messages were read without their malformed headers; fix the sender")
 				return
 			}
 			fail(explain(err))

@@ -489,7 +489,7 @@ func TestGoingBack(t *testing.T) {
 			x.durable, x.kept, x.opts = tokens[n], []uint64{n, 3}, append(opts, roll)
 			return x.restart()
 		}
-		wantRemedy(t, from(2), "go back to a savepoint")
+		wantRemedy(t, from(2), "roll back to a savepoint")
 		wantRemedy(t, x.refusal, "")
 		x.must(from(2, AllowRepeats()))
 		x.consent.Repeats = true

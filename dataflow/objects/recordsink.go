@@ -257,7 +257,7 @@ func (s *recordSink) checkOpen(latest map[int]*recordToken, site *operator.Site)
 		if len(k.Open) > 0 && k.Checkpoint <= site.Restored && site.Rewound() > 0 && !s.mayRepeat {
 			return site.Consent.Require(operator.Consent{Repeats: true}, site.Restored, fmt.Sprintf("the object %q was "+
 				"open at checkpoint %d, and may have later records that the flow would repeat", k.Open[0].Key,
-				site.Restored), "go back to a savepoint")
+				site.Restored), "roll back to a savepoint")
 		}
 	}
 	return nil

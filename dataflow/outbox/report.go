@@ -115,6 +115,6 @@ func (q *queue) warnOfDeleted() {
 	if !q.hasWarned {
 		q.hasWarned = true
 		q.site.Log.Warn("some records that were unsent at the checkpoint are not sent now: a later run has sent them, "+
-			"or has gone back to before them", "checkpoint", q.site.Restored)
+			"or has rolled back to before them", "checkpoint", q.site.Restored)
 	}
 }

@@ -41,6 +41,6 @@ func (c *compiler) lossOfOrder(i int, in Input) string {
 	if !rebalances || to == 1 {
 		return ""
 	}
-	return fmt.Sprintf("step %q deals its records in turn to %d subtasks of %q",
+	return fmt.Sprintf("step %q distributes its records round-robin to %d subtasks of %q",
 		c.p.Graph.Steps[in.From].Name, to, c.p.Graph.Steps[i].Name)
 }

@@ -213,7 +213,7 @@ func (t *followed) refuseRepeats() error {
 func (t *followed) recountRemedy() string {
 	names := t.listHolders(t.mindsRepeats)
 	text := fmt.Sprintf("To count the rows that the table has now from zero, give new names to step %q and to %s, "+
-		"and new targets to sinks that append", t.step, cmp.Or(names, "those behind it"))
+		"and new targets to sinks that append", t.step, cmp.Or(names, "the steps downstream of it"))
 	if t.isEvents {
 		return text
 	}

@@ -194,12 +194,12 @@ func (r *reader) refuseRange(s *scan, err error) error {
 		key = s.progress.After
 	}
 	if key != nil {
-		place = "the row behind the key (" + strings.Join(key, ", ") + ")"
+		place = "the row after the key (" + strings.Join(key, ", ") + ")"
 	}
 	if s.isBag {
 		place = "one of its rows"
 	}
-	remedy := "mend that"
+	remedy := "remove the cause"
 	switch code := catalog.SQLState(err); {
 	case strings.HasPrefix(code, "22"):
 		remedy = "correct that row's value or remove its field"

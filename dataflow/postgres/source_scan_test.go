@@ -95,7 +95,7 @@ func TestTextThatCannotBeSent(t *testing.T) {
 	f.Exec(spoil)
 	feedTable[int, feedDocument](f, "items", postgres.FixedKeys())
 	f.start()
-	f.awaitFailure("behind the key (1)", "0xff", "correct that row")
+	f.awaitFailure("after the key (1)", "0xff", "correct that row")
 	f.Exec(mend)
 	f.startConsistent()
 

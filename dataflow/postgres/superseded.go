@@ -24,7 +24,7 @@ const (
 	merge
 )
 
-var errUnreplaced = errors.New("the table refuses a part of a superseded fill")
+var errUnreplaced = errors.New("the table refuses a part of a superseded backfill")
 
 // enterSuperseded is enter for the superseded records of a sink that deletes other rows.
 func (c *commit) enterSuperseded(ctx context.Context, conn *pgx.Conn, p *commitPart) (isDue bool, err error) {

@@ -127,7 +127,7 @@ func (m *monitor) review(terms Terms, judge func() verdict) {
 		m.troubles.Begin(m.site, "careful",
 			fmt.Sprintf("%v may give messages up after another failure, so the source reads one for each commit, and "+
 				"those of earlier runs may be out of order", m.queue),
-			"mend what ends the flow, and wait until it has passed them; if the broker has a low limit of "+
+			"fix what makes the flow fail, and wait until it has passed them; if the broker has a low limit of "+
 				"deliveries, raise that")
 	} else {
 		m.troubles.End("careful")

@@ -220,9 +220,9 @@ func (s *sink) admit(e entry, t turn) error {
 	case !e.layout.covers(t.layout):
 		return operator.Differs("table " + table + " is new to the sink, or gets another key or more columns")
 	case e.note.Phase != filled && t.fill.ID == 0:
-		return operator.Differs("table " + table + " lacks the end of a fill")
+		return operator.Differs("table " + table + " lacks the end of a backfill")
 	case e.note.Phase == filling && s.replaces():
-		return operator.Differs("table " + table + " was filled in part without a list of its keys")
+		return operator.Differs("table " + table + " was partly backfilled without a list of its keys")
 	}
 	return nil
 }

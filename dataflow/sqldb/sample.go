@@ -89,7 +89,7 @@ func (s *sampler) compare(ctx context.Context, e entry) error {
 
 	isRedefined, hasSameTypes := s.now.Stamp != was.Stamp, s.now.Types == was.Types
 	if isRedefined && !hasSameTypes && was.Stamp != "" && e.note.Phase == listing {
-		return operator.Differs(name + " was altered during its fill") // the listed keys may have another form
+		return operator.Differs(name + " was altered during its backfill") // the listed keys may have another form
 	}
 	for i, x := range was.Witnesses {
 		now := witnesses[i]

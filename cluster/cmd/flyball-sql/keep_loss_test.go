@@ -146,7 +146,7 @@ func TestKeepLosesJob(t *testing.T) {
 
 			a.conn = a.session("")
 			a.awaitAnswer(p, "SELECT state FROM flyball_keep.status", "live live")
-			p.awaitText("has taken back changes")
+			p.awaitText("has rolled back changes")
 			a.follows("revenue_live", "TABLE revenue")
 			a.follows("cities_live", "TABLE cities")
 			a.want(countSlots, "1")

@@ -76,7 +76,7 @@ var phrases = []struct{ inGo, inSQL string }{
 	// Findings.
 	{"a TTL, or fewer keys", "recent(table, interval), windows, or fewer keys"},
 	{"more subtasks than the flow sets for %q (dataflow.Parallelism)", "fewer rows for %q, whose subtasks are fixed"},
-	{"the option dataflow.SplitHotKeys for step %q", "a finer key for step %q, with a second GROUP BY behind it"},
+	{"the option dataflow.SplitHotKeys for step %q", "a finer key for step %q, with a second GROUP BY downstream"},
 	{"a finer key, or an aggregation before it (dataflow.SplitHotKeys does not apply: %s)",
 		"a finer key, or a GROUP BY before it%.0s"},
 	{"give the table the option postgres.Reread with a new label, which acts once and may stay, or ",

@@ -98,7 +98,8 @@ func describe(files []waiting, count int) string {
 		fmt.Fprintf(&text, "\n  %q at %s %q: %s\n    %s", w.Path, w.Program, w.Place, w.Reason, w.Remedy)
 	}
 	if count > len(files) {
-		text.WriteString("\n  some are not named, because they are encrypted or too many; -once at that end names them")
+		text.WriteString("\n  some are not named, because they are encrypted or too many; " +
+			"-once at that sender or receiver names them")
 	}
 	return text.String()
 }

@@ -24,7 +24,10 @@ func commands() []cluster.Command {
 		{Name: "down", Usage: "receive files in a directory or a bucket", Run: misplaced},
 		{Name: "topics", Usage: "make the topics", Flags: topics, Run: topics.run},
 		{Name: "status", Usage: "show senders and receivers", Flags: status, Run: status.run},
-		{Name: "forget", Args: "PLACE", Usage: "remove an end from status", Flags: forget, Run: forget.run},
+		{
+			Name: "forget", Args: "PLACE", Usage: "remove a sender or a receiver from status",
+			Flags: forget, Run: forget.run,
+		},
 	}
 }
 
@@ -37,7 +40,7 @@ func misplaced(context.Context, io.Writer, []string) error {
 type showStatus struct {
 	Topics
 	CSV     string `help:"write a list of all files to this path, - for standard output"`
-	JSON    bool   `help:"print the ends, the missing and pending files and the conflicts as JSON"`
+	JSON    bool   `help:"print senders, receivers, the missing and pending files and the conflicts as JSON"`
 	Missing bool   `help:"list the files that receivers lack"`
 	Check   bool   `help:"end with exit code 1 unless all receivers have all files that were sent"`
 }
@@ -114,8 +117,8 @@ func (s *survey) check() error {
 	case len(s.Conflicts) > 0:
 		return fmt.Errorf("files that those of other senders have replaced: %d; %s", len(s.Conflicts), conflictRemedy)
 	}
-	return errors.New("an end does not report its files, because they are encrypted or it is of an earlier release; " +
-		"use the exit codes of up -once and down -once")
+	return errors.New("a sender or a receiver does not report its files, because they are encrypted or it is of " +
+		"an earlier release; use the exit codes of up -once and down -once")
 }
 
 // isSilentReceiver leaves out senders, which users stop before they run status -check.
@@ -220,7 +223,7 @@ func (c *forgetEnd) run(ctx context.Context, out io.Writer, args []string) error
 		}
 	}
 	if len(marks) == 0 {
-		return fmt.Errorf("no end is at %q; pass one place as the command status shows it", args)
+		return fmt.Errorf("no sender or receiver is at %q; pass one place as the command status shows it", args)
 	}
 	if err := writeEntries(ctx, c.status(), marks); err != nil {
 		return err

@@ -210,7 +210,7 @@ func (c *consumer) warnOfReturns() {
 		c.troubles.Begin(c.site, "returns",
 			fmt.Sprintf("the source returns repeated messages of %v again, and a quorum session of RabbitMQ drops "+
 				"them all after 20 repeats", c.topics),
-			"mend the flow before it starts again; on RabbitMQ, give the queues mqtt-subscription-* a policy with "+
+			"fix the flow before it starts again; on RabbitMQ, give the queues mqtt-subscription-* a policy with "+
 				"delivery-limit -1")
 	}
 }

@@ -95,7 +95,7 @@ func (l *latest[K, T]) ExplainHold() (by, remedy string) { return heldBy, heldRe
 
 const (
 	heldBy     = "records that wait for their release"
-	heldRemedy = "an earlier release, such as dataflow.Every with a short time"
+	heldRemedy = "more frequent output, such as dataflow.Every with a short time"
 )
 
 // HoldsUntilBarrier reports whether Barrier emits records.

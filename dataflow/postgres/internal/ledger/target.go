@@ -69,13 +69,13 @@ func (s Status) Difference(t Turn) error {
 	case s.Committed == 0 && t.Sweeps:
 		why = "may have rows from before the sink"
 	case t.Fill.ID == 0 && s.Target.Phase != Filled && (s.Target.Phase != Sweeping || s.Committed < t.Checkpoint):
-		why = "lacks the end of a fill"
+		why = "lacks the end of a backfill"
 	case t.Fill.ID != 0 && !isKnown && (t.Sweeps && !t.Fill.IsLast || s.Committed == t.Checkpoint):
 		// A last checkpoint passes. The ledger has all earlier output, and none of it was of this fill, so the turn has
 		// every row.
-		why = "lacks the beginning of its fill"
+		why = "lacks the beginning of its backfill"
 	case t.Fill.ID != 0 && isKnown && t.Sweeps && s.Target.Phase == Filling:
-		why = "was filled in part without a list of its keys"
+		why = "was partly backfilled without a list of its keys"
 	default:
 		return s.Target.Difference(t.Target)
 	}
@@ -98,7 +98,7 @@ func (s Status) HasAllKeys(t Turn) bool {
 // Lacks returns the difference of a table whose ledger is behind.
 func Lacks(table string, checkpoint uint64) error {
 	return operator.Differs(fmt.Sprintf("table %s lacks the output of checkpoint %d: its database was restored from a "+
-		"backup or has lost commits in a failover, or the sink had another", table, checkpoint))
+		"backup or has lost commits in a failover, or the sink has written to another database", table, checkpoint))
 }
 
 // Difference returns why a target lacks values that the sink has written to an earlier one, or nil.

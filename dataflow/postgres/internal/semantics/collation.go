@@ -41,7 +41,7 @@ func (c *column) collationDifference(u dynamic.Use) string {
 		cause = "is nondeterministic, while the script compares text by bytes"
 	case u.Op == dynamic.Order && !ordersByBytes.MatchString(l.Order):
 		cause = "has another order than the script, which orders text by bytes"
-		remedy = `for the same order in both, write COLLATE "C" behind each text that the query orders`
+		remedy = `for the same order in both, write COLLATE "C" after each text that the query orders`
 	case c.foldsCase(u) && hasOtherCases.MatchString(l.Case):
 		cause = "has other cases than the script for letters beyond ASCII"
 	default:

@@ -77,7 +77,7 @@ func (d *Debezium) Decode(message []byte) (c Change, err error) {
 	case `"c"`, `"r"`, `"u"`:
 	case `"t"`:
 		return c, errors.New("the table was truncated, and the event does not say which rows are gone; read the " +
-			"events behind it with new state")
+			"events after it with new state")
 	default:
 		return c, errors.New("the event has no op c, r, u or d; read plain rows with format = 'json'")
 	}

@@ -123,7 +123,7 @@ func (b *Binder) Declare(statement *ast.Node, at fault.Pos) {
 	}
 }
 
-const opaqueRemedy = "to copy its values, declare it as CREATE TYPE name, with nothing behind the name"
+const opaqueRemedy = "to copy its values, declare it as CREATE TYPE name, with nothing after the name"
 
 func (b *Binder) declareOpaque(n *ast.DefineStmt, at fault.Pos) {
 	switch d := definitionOf(n.Defnames); {

@@ -85,7 +85,7 @@ func equality(t usage.Text) Dependence {
 	return Dependence{
 		Collations: t.Collations, IsExplicit: t.IsExplicit, Probes: []Probe{{Test: isDeterministic}},
 		Cause:  "takes different texts for equal, while Flyball compares their bytes",
-		Remedy: `write COLLATE "C" behind the text, or to ignore case, compare lower(x COLLATE pg_c_utf8)`,
+		Remedy: `write COLLATE "C" after the text, or to ignore case, compare lower(x COLLATE pg_c_utf8)`,
 	}
 }
 
@@ -93,7 +93,7 @@ func order(t usage.Text) Dependence {
 	d := Dependence{
 		Collations: t.Collations, IsExplicit: t.IsExplicit, IsOrder: true,
 		Cause:  "does not order text by its bytes, as Flyball does",
-		Remedy: `write COLLATE "C" behind the text`,
+		Remedy: `write COLLATE "C" after the text`,
 	}
 	switch {
 	case t.IsKnown:

@@ -56,7 +56,7 @@ func ofLetters(o usage.Operation) []Dependence {
 	return []Dependence{{
 		Collations: common.Collations, IsExplicit: common.IsExplicit, Probes: probes,
 		Cause:  "has other cases or classes for some characters than Flyball",
-		Remedy: `write COLLATE pg_c_utf8 behind the text, or before PostgreSQL 17, COLLATE "C.utf8"`,
+		Remedy: `write COLLATE pg_c_utf8 after the text, or before PostgreSQL 17, COLLATE "C.utf8"`,
 	}}
 }
 

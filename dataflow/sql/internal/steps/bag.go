@@ -137,4 +137,4 @@ func (s sorted) add(c dataflow.Scope, key string, p placed) {
 
 // errNegative is the error for a violation of the package's invariant.
 var errNegative = operator.Permanent(errors.New("a row was retracted that had not been inserted; if a function in Go " +
-	"has changed, or depends on more than its arguments, mend that and start with new state"))
+	"has changed, or depends on more than its arguments, fix that and start with new state"))

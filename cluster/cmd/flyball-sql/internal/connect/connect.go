@@ -70,7 +70,7 @@ func writesEarly(g *dataflow.Graph, t *connector.Table, option string) bool {
 	}
 	connector.AllowDuplicates(g)
 	if len(t.Key) > 0 || t.Changes != "" {
-		g.Warn(t.Step, "with "+option+", a change that is written just before a failure is never taken back, so "+
+		g.Warn(t.Step, "with "+option+", a change that is written just before a failure is never retracted, so "+
 			"readers may keep a wrong row; remove the option if they need exact results")
 	}
 	return true

@@ -171,7 +171,7 @@ func (e *expansion) addImport(ctx context.Context, st *outline.Statement) error 
 	case o.Text("url") == "":
 		return o.Fail("url", "it is missing; add OPTIONS (url 'postgres://USER@HOST/DATABASE')")
 	case o.Text("table") != "":
-		return o.Fail("table", "an import has none; write LIMIT TO (table) behind the schema")
+		return o.Fail("table", "an import has none; write LIMIT TO (table) after the schema")
 	case st.From == allSchemas && st.Into != "public":
 		return fmt.Errorf("with %q, all schemas keep their names; write INTO public", allSchemas)
 	}

@@ -42,8 +42,8 @@ type flags struct {
 var runHelp = map[string]string{
 	"job":   "name of the job that keeps the views (default " + defaultJob + ")",
 	"state": "directory for checkpoints, without standbys; by default they are in the database",
-	"interval": "time between checkpoints; any value without -latency ends the commits in between (default " +
-		defaultInterval + ")",
+	"interval": "time between checkpoints; if it is set without -latency, results are committed only at " +
+		"checkpoints (default " + defaultInterval + ")",
 	"latency": "goal: time from a write to results; paces commits (default " + defaultLatency +
 		" without -interval and -governor)",
 

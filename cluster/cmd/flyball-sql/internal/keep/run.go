@@ -53,7 +53,7 @@ func (k *keeper) run(ctx context.Context, names []string) error {
 func (w *watcher) goesOn(ctx context.Context, ran *job, err error) bool {
 	switch isRevised := w.job.Script != ran.Script; {
 	case w.isSetBack:
-		w.host.Warn(fmt.Sprintf("a failover or a restore has taken back changes of job %q; making them again", ran.Name))
+		w.host.Warn(fmt.Sprintf("a failover or a restore has rolled back changes of job %q; applying them again", ran.Name))
 	case w.job.isCondemned():
 		w.host.Say("another process has found the state lost or damaged; going on with a new one")
 	case w.damage != nil: // begin reports it
