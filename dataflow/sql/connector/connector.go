@@ -92,6 +92,8 @@ type Column struct {
 	Name    string
 	Type    row.Type
 	NotNull bool
+	// IsEventTime says that the column has the event time of a source. It is then NotNull, whatever the script declares.
+	IsEventTime bool
 	// IsUnused says that no query reads the column, so a source may give NULL for it.
 	IsUnused bool
 	// Inference is nil unless this process has inferred the type.

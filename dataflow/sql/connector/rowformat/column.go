@@ -21,7 +21,8 @@ import (
 // A column parses the values of a table's column.
 type column struct {
 	connector.Column
-	zone *time.Location
+	zone  *time.Location
+	isKey bool // it is in the declared key
 	// timeUnit and dateOrder are the options time_unit and date_order.
 	timeUnit, dateOrder string
 	// isInferred is the option inferred: the type is a guess from a sample.
@@ -30,10 +31,11 @@ type column struct {
 
 func columnsOf(t *connector.Table) (all []column) {
 	for i, c := range t.Columns {
-		if slices.Contains(t.Key, i) && !t.IsKeyDerived {
+		isKey := slices.Contains(t.Key, i) && !t.IsKeyDerived
+		if isKey {
 			c.NotNull, c.IsUnused = true, false
 		}
-		all = append(all, column{Column: c, zone: t.Zone})
+		all = append(all, column{Column: c, zone: t.Zone, isKey: isKey})
 	}
 	return all
 }
@@ -100,10 +102,15 @@ func (c *column) blame(err error) error {
 
 // checkNull returns an error unless the column may be NULL.
 func (c *column) checkNull() error {
-	if c.NotNull {
-		return fmt.Errorf("column %q has no value, but is NOT NULL", c.Name)
+	switch {
+	case !c.NotNull:
+		return nil
+	case c.IsEventTime:
+		return fmt.Errorf("column %q has no value, but is the table's event_time, which each row needs", c.Name)
+	case c.isKey:
+		return fmt.Errorf("column %q has no value, but is in the PRIMARY KEY", c.Name)
 	}
-	return nil
+	return fmt.Errorf("column %q has no value, but is NOT NULL", c.Name)
 }
 
 // parse parses a value of the column, or an element of one.

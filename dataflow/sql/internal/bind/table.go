@@ -267,7 +267,9 @@ func (c *Catalog) readTime(t *table, column string) {
 	stored, reads := t.stored(), rel.ColumnsOf(e)
 	for i, self := range stored {
 		t.Columns[i].IsUnused = t.Columns[i].IsUnused && !reads[self.Column]
-		t.Columns[i].NotNull = t.Columns[i].NotNull || self == e
+		if self == e {
+			t.Columns[i].NotNull, t.Columns[i].IsEventTime = true, true
+		}
 	}
 	t.EventTime = steps.TimeOf(e, stored)
 }
