@@ -76,6 +76,35 @@ func TestAdviceOnJoins(t *testing.T) {
 
 func isOfPlanner(advice plan.Warning) bool { return strings.HasPrefix(advice.Text, "planner ") }
 
+// A job with a stream, or with written changes, could not resume after the advice.
+func TestAdviceOnJoinsSaysWhenStateIsLost(t *testing.T) {
+	t.Parallel()
+	const (
+		pair    = "SELECT x.n, y.s FROM t1 x JOIN t2 y ON y.id = x.a"
+		view    = "CREATE VIEW j AS " + pair + ";"
+		changes = "CREATE TABLE q1 WITH (connector = 'mem', changes = 'weights') AS "
+		keyed   = "CREATE TABLE q%d WITH (connector = 'mem', key = 'n') AS %s;"
+	)
+	first := fmt.Sprintf(keyed, 0, pair)
+	for second, want := range map[string]string{
+		fmt.Sprintf(keyed, 1, pair): "",
+		changes + pair + ";":        "q1 has the option changes, so its written rows would not be retracted",
+		view + fmt.Sprintf(keyed, 1, "SELECT n FROM j UNION SELECT v FROM s") + fmt.Sprintf(keyed, 2, "TABLE j"): "q1 " +
+			"reads the stream s, whose past rows cannot be backfilled",
+	} {
+		w := newWorld(t)
+		g, err := w.build(drawnSchema + schema + first + second)
+		w.must(err)
+		g.Advice = slices.DeleteFunc(g.Advice, isOfPlanner)
+		if len(g.Advice) != 1 {
+			t.Fatalf("%s has the advice %v", second, g.Advice)
+		}
+		if _, got, _ := strings.Cut(g.Advice[0].Text, "with new state, because "); got != want {
+			t.Errorf("%s has the advice %q, want the reason %q", second, g.Advice[0].Text, want)
+		}
+	}
+}
+
 // A join of aggregates stores a row for each key, which is less than a shared join would.
 func TestNoAdviceOnJoinsOfAggregates(t *testing.T) {
 	t.Parallel()

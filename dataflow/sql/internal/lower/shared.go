@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/flyball-stream/flyball/dataflow/sql/connector"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/bind"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/expr"
 	"github.com/flyball-stream/flyball/dataflow/sql/internal/fault"
@@ -18,14 +19,42 @@ import (
 // adviseSharing names the optimized queries that store the same join.
 func (f *Flow) adviseSharing(sinks []*rel.Sink) {
 	c := census{byID: map[string]*storedJoin{}, isVisited: map[*rel.View]bool{}}
+	obstacles := map[string]string{} // by owner
 	for _, s := range sinks {
 		c.visit(s.Query.Node, s.Step)
+		noteObstacle(obstacles, s)
 	}
 	for _, j := range c.joins {
 		if len(j.owners) > 1 && !slices.ContainsFunc(j.within, j.isSharedWith) {
 			f.builder.At(j.at.Position())
-			f.builder.Advise(j.advice())
+			f.builder.Advise(j.advice(obstacles))
 		}
+	}
+}
+
+// noteObstacle records why a job cannot resume after a change of a sink's query or of its views, if that is so.
+func noteObstacle(obstacles map[string]string, s *rel.Sink) {
+	var why string
+	if s.Changes != "" {
+		why = s.Step + " has the option changes, so its written rows would not be retracted"
+	}
+	owners, isVisited := []string{s.Step}, map[*rel.View]bool{}
+	var visit func(*rel.Node)
+	visit = func(n *rel.Node) {
+		switch {
+		case n.Kind == rel.Scan && n.Source.Key == nil && !connector.HasBags(n.Source.Connector):
+			why = s.Step + " reads the stream " + n.Source.Step + ", whose past rows cannot be backfilled"
+		case n.Kind == rel.Ref && !isVisited[n.View]:
+			isVisited[n.View], owners = true, append(owners, bind.StepName(n.View.Name))
+			visit(n.View.Optimized().Node)
+		}
+		for _, input := range n.In {
+			visit(input)
+		}
+	}
+	visit(s.Query.Node)
+	for _, owner := range owners {
+		obstacles[owner] = cmp.Or(obstacles[owner], why)
 	}
 }
 
@@ -64,7 +93,7 @@ func (j *storedJoin) isSharedWith(larger *storedJoin) bool {
 	return !slices.ContainsFunc(j.owners, func(owner string) bool { return !slices.Contains(larger.owners, owner) })
 }
 
-func (j *storedJoin) advice() string {
+func (j *storedJoin) advice(obstacles map[string]string) string {
 	kind := "join"
 	if j.shape.padded != nil {
 		kind = "outer join"
@@ -74,6 +103,11 @@ func (j *storedJoin) advice() string {
 		"they need, and let them read it"
 	if j.isFiltered {
 		text += ", unless their own conditions leave out most of its rows"
+	}
+	for _, owner := range j.owners {
+		if why := obstacles[owner]; why != "" {
+			return text + ". Start the changed script with new state, because " + why
+		}
 	}
 	return text
 }
