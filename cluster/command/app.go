@@ -47,12 +47,14 @@ type app struct {
 	out    *console // writes to the Stderr of Options; the field Stderr is this console, too
 	called string   // the command whose flags and arguments are being read
 
-	cluster      connection       // to the cluster that the flag -to names
-	clusterFlags []*param         // the fields of cluster
-	custom       []*cli.Command   // from Options.Commands
-	isDriven     bool             // by a Driver, which describes its runs itself
-	mends        func(error) bool // as in Driver
-	observes     func(stats.Job)  // the same
+	cluster       connection       // to the cluster that the flag -to names
+	clusterFlags  []*param         // the fields of cluster
+	custom        []*cli.Command   // from Options.Commands
+	isDriven      bool             // by a Driver, which describes its runs itself
+	shownPlanner  int              // see describePlanner
+	shownWarnings []string         // see warnOnce
+	mends         func(error) bool // as in Driver
+	observes      func(stats.Job)  // the same
 
 	// Flags of single commands.
 	rootFlags      rootFlags

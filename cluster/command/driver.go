@@ -10,6 +10,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors/stats"
 	"github.com/flyball-stream/flyball/cluster/internal/script"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // A Driver is a command that writes scripts and runs them. It has the flags of the command run, too.
@@ -51,6 +52,18 @@ func (a *app) driverCommand(d Driver) *cli.Command {
 			a.isDriven, a.mends, a.observes = true, d.Mends, d.Observe
 			return d.Run(ctx, driverHost{a, cmd}, cmd.Args().Slice())
 		},
+	}
+}
+
+// warnOnce prints the warnings of a driver's script that its previous script did not have, at whatever position.
+func (a *app) warnOnce(warnings []plan.Warning) {
+	before := a.shownWarnings
+	a.shownWarnings = nil
+	for _, w := range warnings {
+		if !slices.Contains(before, w.Text) {
+			a.warn(w.String())
+		}
+		a.shownWarnings = append(a.shownWarnings, w.Text)
 	}
 }
 

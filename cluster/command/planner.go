@@ -7,6 +7,7 @@ import (
 
 	"github.com/flyball-stream/flyball/actors"
 	"github.com/flyball-stream/flyball/actors/restore"
+	"github.com/flyball-stream/flyball/dataflow/plan"
 )
 
 // A script that sets no planner gets the one of its state, which must be known before the flow is built. A command
@@ -39,6 +40,18 @@ func (a *app) correctPlanner(err error) bool {
 		a.printf("the state is that of planner %d; planning the script again", wrong.Stored)
 	}
 	return ok
+}
+
+// describePlanner names the planner of a driver's script, whose user has no command plan. It does not repeat itself.
+func (a *app) describePlanner(g *plan.Graph) {
+	if p := g.Planner; p != nil && p.Version != a.shownPlanner && !a.settings.Quiet {
+		a.shownPlanner = p.Version
+		if p.Version == p.Newest {
+			a.printf("using SQL planner %d", p.Version)
+		} else {
+			a.printf("using SQL planner %d, as the job's state does; new jobs get planner %d", p.Version, p.Newest)
+		}
+	}
 }
 
 // isFinal reports whether a standby that cannot take over must return the error, instead of trying again.

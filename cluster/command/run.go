@@ -131,10 +131,11 @@ func (a *app) runToEnd(r *runner.Runner, guard access.Guard, picture *pictureFil
 	if isVerbose || !a.isDriven && a.scriptFlags.Query == "" {
 		r.Describe(isVerbose)
 	} else if a.isDriven {
-		for _, w := range r.Plan.Warnings {
-			a.warn(w.String())
-		}
+		a.warnOnce(r.Plan.Warnings)
 		r.DescribeCommits()
+	}
+	if a.isDriven {
+		a.describePlanner(r.Plan.Graph)
 	}
 	closeServer, err := a.listen(r, guard)
 	if err != nil {

@@ -80,6 +80,34 @@ func TestKeepMissesMigrations(t *testing.T) {
 	a.follows("counts_live", "TABLE stock")
 }
 
+// After a migration, the command names only the views that it concerns.
+func TestKeepRepeatsNothing(t *testing.T) {
+	long.Gate(t)
+	const cities = "CREATE OR REPLACE VIEW cities AS SELECT DISTINCT city FROM orders"
+	a := newAdmin(t, cities+"; CREATE VIEW shares AS SELECT id, price / (SELECT sum(price) FROM orders) AS s FROM orders")
+	p := a.live("cities shares")
+	p.awaitText("shares_live is live")
+	p.awaitText("cities_live is live")
+	a.do(cities + " WHERE id > 1")
+	a.follows("cities_live", "TABLE cities")
+	p.await(func() string {
+		if strings.Count(p.said(), "cities_live is live") < 2 {
+			return "the changed table is not announced again"
+		}
+		return ""
+	})
+	a.follows("shares_live", "TABLE shares")
+	p.stop()
+	for text, want := range map[string]int{
+		"using SQL planner 3\n": 1, "keeping public.cities": 2, "keeping public.shares": 1, "shares_live is live": 1,
+		"may rewrite all rows": 1,
+	} {
+		if got := strings.Count(p.said(), text); got != want {
+			t.Errorf("it says %q %d times, want %d", text, got, want)
+		}
+	}
+}
+
 // TestKeepWidensColumn writes a value that is too long for the running script and for its table.
 func TestKeepWidensColumn(t *testing.T) {
 	long.Only(t)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -51,13 +52,16 @@ func (k *keeper) run(ctx context.Context, names []string) error {
 
 // goesOn reports whether another run follows one that has ended with err, and says why.
 func (w *watcher) goesOn(ctx context.Context, ran *job, err error) bool {
+	w.previous = nil
 	switch isRevised := w.job.Script != ran.Script; {
 	case w.isSetBack:
-		w.host.Warn(fmt.Sprintf("a failover or a restore has rolled back changes of job %q; applying them again", ran.Name))
+		w.host.Warn(fmt.Sprintf("a failover or a restore has rolled back changes of job %q; applying them again",
+			ran.Name))
 	case w.job.isCondemned():
 		w.host.Say("another process has found the state lost or damaged; going on with a new one")
 	case w.damage != nil: // begin reports it
 	case err == nil && isRevised:
+		w.previous = ran
 		w.host.Say("views or tables have changed; going on with their new definitions")
 	case err == nil:
 		return false
@@ -68,7 +72,8 @@ func (w *watcher) goesOn(ctx context.Context, ran *job, err error) bool {
 	case isRevised && len(w.job.active()) < len(ran.active()):
 		w.host.Warn(indent("going on without a table that has failed:\n" + err.Error()))
 	case isRevised || w.hasMigrated || errors.As(err, new(interface{ NeedsRevision() })):
-		w.host.Say("that run had the definitions from before a migration; going on with the new ones")
+		w.previous = ran
+		w.host.Say("a migration has ended that run, and you need not act; going on with the new definitions")
 	case w.hasReconnected || operator.IsUnavailable(err) && !operator.IsPermanent(err):
 		w.host.Warn(indent("starting again after an outage of the database:\n" + err.Error()))
 		return pause(ctx, time.Second) == nil
@@ -114,11 +119,25 @@ func (w *watcher) lookForCause(ctx context.Context, r *refusal) {
 	}
 }
 
+// isUnchanged reports whether the previous run has kept the same view in the same table.
+func (w *watcher) isUnchanged(v *view) bool {
+	return w.previous != nil && slices.ContainsFunc(w.previous.active(), func(was *view) bool {
+		return was.Name == v.Name && was.Since == v.Since && was.Source.SQL == v.Source.SQL &&
+			was.Target.SQL == v.Target.SQL
+	})
+}
+
 // runScript runs the job's script until it ends or is replaced.
 func (w *watcher) runScript(ctx context.Context) error {
 	j := w.job
+	wereLive := w.pulse.said
+	w.pulse = pulse{}
 	for _, v := range j.active() {
-		w.host.Say("keeping %s in %s", v.Source.SQL, v.Target.SQL)
+		if !w.isUnchanged(v) {
+			w.host.Say("keeping %s in %s", v.Source.SQL, v.Target.SQL)
+		} else if slices.Contains(wereLive, v.Name) {
+			w.pulse.said = append(w.pulse.said, v.Name)
+		}
 		if v.Successor.OID != 0 {
 			w.host.Say("%s has other columns now; %s keeps its rows until a new table is complete", v.Source.SQL,
 				v.Target.SQL)
@@ -133,7 +152,7 @@ func (w *watcher) runScript(ctx context.Context) error {
 	defer stop()
 	watching.Go(func() {
 		defer stop()
-		for w.pulse = (pulse{}); ; {
+		for {
 			if err := w.look(ctx); ctx.Err() == nil {
 				w.report(err)
 			}
