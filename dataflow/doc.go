@@ -127,6 +127,20 @@
 // them. If a later step depends on the order, building the flow gives a warning.
 // [AnyOrder] declares that a step does not depend on the order.
 //
+// # Stored types
+//
+// Keys, state and accumulators are stored in checkpoints, and records are sent
+// between processes. Their types may consist of booleans, numbers, strings,
+// time.Time, arrays, slices, maps, pointers and structs. Interfaces, functions,
+// channels, uintptr and unsafe.Pointer are refused. [KeyBy] has further rules for keys.
+//
+// All fields of a struct are stored, also unexported ones, except those with the tag
+// `flyball:"-"`. A type encodes itself if its pointer implements
+// encoding.BinaryMarshaler and encoding.BinaryUnmarshaler.
+//
+// A time keeps its instant and its offset from UTC, but not the name and the rules of
+// its Location. Two pointers to one variable come back as pointers to two copies.
+//
 // # Changing a flow
 //
 // A changed flow resumes from a checkpoint of the previous version if the stored
@@ -159,5 +173,5 @@
 // step must not change anything that it shares. Its result must depend only on its
 // arguments. A panic in it becomes an error that names the step and the record.
 //
-// Package actors runs flows; a program usually calls it through cluster.Main.
+// A program runs its flow with cluster.Main, and a service with cluster.Start.
 package dataflow

@@ -233,8 +233,9 @@ func (k keyGroups) apply(g *Graph) {
 }
 
 // WithPlanner returns a copy of the flow whose SQL script has a version of the planner, unless it sets one. The version
-// may be [plan.NewestPlanner], or 0 for state that names no planner. The flow then resumes only from state of that
-// version; actors.StoredPlanner finds it. Programs that run scripts, such as flyball-sql, do both by themselves.
+// may be -1 for the newest, or 0 for state that names no planner. The flow then resumes only from state of that
+// version, and an error names the version of any other. Programs that run scripts, such as flyball-sql, choose it
+// by themselves.
 func (f *Flow) WithPlanner(version int) *Flow {
 	with := *f
 	with.planner = &version

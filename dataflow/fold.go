@@ -48,13 +48,12 @@ func addTimedRolling(in port, name string, spec *process.Spec, a *process.Aggreg
 // Fold makes a table with the aggregate of all records of each key. The rows stay for
 // ever, unless the step has the option [Expire]. It also takes [InOrder].
 //
-// A record that does not change the result makes no update; [codec.EqualFor] defines when
-// results are equal. To find the old row, Fold calls the aggregate's Result before each
+// A record that does not change the result makes no update. Results are compared by their
+// contents, as they would be stored: all NaN are equal, and so are times with the same instant and offset.
+// To find the old row, Fold calls the aggregate's Result before each
 // record as well as after it. So the result must not point to memory that Add changes.
 // Results with slices or maps are copied. If Result changes between runs, as with another
-// quantile, all rows change without an update: give the steps behind the table another [Version].
-//
-// [codec.EqualFor]: https://pkg.go.dev/github.com/flyball-stream/flyball/dataflow/codec#EqualFor
+// quantile, all rows change without an update: give the steps downstream another [Version].
 func Fold[K comparable, T, A, R any](
 	k Keyed[K, T], name string, a agg.Aggregate[T, A, R], opts ...Option,
 ) Table[K, R] {

@@ -16,9 +16,9 @@ type Keyed[K comparable, T any] struct {
 	hash func(K) uint64
 }
 
-// KeyBy gives every record v the key f(v). K must be a type that package codec can
-// hash. Pointers, interfaces and time.Time are refused; == compares more of a time.Time
-// than the instant.
+// KeyBy gives every record v the key f(v). K may consist of booleans, numbers, strings,
+// arrays and structs. Pointers, interfaces and time.Time are refused; == compares more of a
+// time.Time than the instant.
 //
 // Two keys are the same if they are ==, with two exceptions: all NaN are the same, and
 // keys that encode themselves are the same if their encodings are. All verbs compare

@@ -27,7 +27,7 @@ type MapState[MK comparable, MV any] struct {
 }
 
 // NewMapState makes a handle. The name identifies the state within its step. MK must be a
-// type that package codec can hash. A [TTL] applies to each entry separately.
+// type that [KeyBy] accepts as a key. A [TTL] applies to each entry separately.
 func NewMapState[MK comparable, MV any](name string, opts ...StateOption) MapState[MK, MV] {
 	return MapState[MK, MV]{cell: newMapCell(name, (*MK)(nil), (*MV)(nil), opts)}
 }
@@ -174,7 +174,7 @@ func (m SortedMap[MK, MV]) Clear(c Scope) error { return m.cell.Clear(c.scope(),
 //	counts.Buyers += int64(fresh >> 1 & 1)
 //
 // Each value is stored separately, so a checkpoint holds only the new values. V must be a
-// type that package codec can hash. To count distinct values in a window, aggregate with
+// type that [KeyBy] accepts as a key. To count distinct values in a window, aggregate with
 // agg.Distinct.
 type Distinct[V comparable] struct{ seen MapState[V, uint64] }
 

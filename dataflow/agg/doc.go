@@ -35,8 +35,8 @@
 //
 // # Rules
 //
-// Accumulators are stored in checkpoints, so package codec must be able to encode
-// A. Sliding and session windows use Merge to combine partial results. Merge must be
+// Accumulators are stored in checkpoints, so A must be one of the [stored types].
+// Sliding and session windows use Merge to combine partial results. Merge must be
 // associative and consistent with Add, and merging with the accumulator of no
 // records must change nothing.
 //
@@ -70,4 +70,6 @@
 // In Regroup, an insertion costs as much as a change if the aggregate is not
 // Commutative. A sliding window without Subtract keeps merged accumulators for its
 // slides; if they grow, as sets do, only for about the square root of their number.
+//
+// [stored types]: https://pkg.go.dev/github.com/flyball-stream/flyball/dataflow#hdr-Stored_types
 package agg

@@ -32,5 +32,5 @@
 // state that was captured.
 //
 // The package does not inject faults of disks, networks or processes. Only tests may
-// import it, because it imports package actors, which is a higher layer.
+// import it, because it imports the engine, which is a higher layer.
 package dataflowtest

@@ -63,5 +63,5 @@
 // A watermark reaches an operator after all records that came before it on the same
 // channel.
 //
-// Package actors has the goroutines, clocks, credits, checkpoints and disks.
+// The engine has the goroutines, clocks, credits, checkpoints and disks.
 package operator

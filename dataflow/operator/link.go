@@ -14,8 +14,7 @@ import (
 )
 
 // A Link encodes the batches of one [Shape] as frames for another process of the
-// same build, and decodes them. Package [column] describes the frames. Only one
-// task uses a link.
+// same build, and decodes them. Only one task uses a link.
 type Link interface {
 	// Digest identifies the types of keys and records. A process refuses frames
 	// from a link with another digest.
@@ -26,7 +25,7 @@ type Link interface {
 	Append(dst []byte, b Batch) ([]byte, error)
 	// Decode decodes a complete frame into a batch from the pool. It does not keep
 	// the frame. The batch is borrowed if its records have strings or byte slices.
-	// Errors wrap [column.ErrLayout] or [codec.ErrCorrupt].
+	// It returns an error if the frame is corrupt, or from a link with another digest.
 	Decode(frame []byte) (Batch, error)
 	// Own copies the keys of a borrowed batch to memory of their own. If values is
 	// true, it also copies the records, and the batch is no longer borrowed.

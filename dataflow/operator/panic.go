@@ -12,8 +12,8 @@ import (
 )
 
 // A Panic is an error made from a panic of user code, with the record that the code
-// was processing. A panic with a [state.ReadError] is no fault of that code: the
-// functions that recover from panics return the ReadError itself.
+// was processing. A failure to read spilled state is no fault of that code: the
+// functions that recover from panics return its error instead.
 type Panic struct {
 	Value  any    // argument of panic
 	Record string // text of the record; empty if there was none

@@ -1,5 +1,5 @@
 // Package spatial processes streams of records that have a place, in the plane or on the Earth. The page
-// docs/background/spatial.md is its manual.
+// docs/guides/spatial.md is its manual.
 //
 // A [Space] says where records are expected. One call places the records of a stream in it:
 //
@@ -26,8 +26,8 @@
 // Results are a function of the records and their event times. They do not depend on the order of arrival, the
 // parallelism, the grid, restarts or moves; only the tiles of Aggregate follow the grid. At one event time, all changes
 // of areas, objects and searches count as one, and come before points. Of several records with one ID and one event
-// time only one counts: a removal, or else the record with the greatest encoding by package codec. Steps count such
-// records as "tied".
+// time only one counts: a removal, or else the record whose stored bytes sort last. Steps count such records as
+// "tied".
 //
 // There are two exceptions, and steps count both. A record behind the watermark of its input is "late"; see [Late]. A
 // change from a source that was idle ([dataflow.Idle]) may find the other input ahead of it. It is then "delayed": it

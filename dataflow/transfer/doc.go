@@ -21,5 +21,5 @@
 // Give ReadDirectory the option [Withdraw] if files may be renamed or removed while they are sent. Receivers then
 // discard their chunks of that version.
 //
-// Files keep their times of change, up to the year 9999. The page docs/background/transfer.md has the other limits.
+// Files keep their times of change, up to the year 9999. The page docs/guides/transfer.md has the other limits.
 package transfer
