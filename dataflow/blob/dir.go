@@ -50,10 +50,12 @@ func OpenDir(u *url.URL) (Store, error) {
 	}
 	d := &dir{path: filepath.Clean(name)}
 	var err error
-	if d.first, err = os.Stat(d.path); err != nil {
+	switch d.first, err = os.Stat(d.path); {
+	case errors.Is(err, fs.ErrNotExist):
 		return nil, operator.Permanent(fmt.Errorf("%v; create the directory, or mount its file system", err))
-	}
-	if !d.first.IsDir() {
+	case err != nil:
+		return nil, operator.Permanent(err)
+	case !d.first.IsDir():
 		return nil, operator.Permanent(fmt.Errorf("%s: %w", d.path, durable.ErrIsFile))
 	}
 	return d, d.within(func(*os.Root) error { return nil })

@@ -137,10 +137,11 @@ func (c *conn) do(ctx context.Context, outage *remote.Outage, f func() error) er
 	return c.mark(outage.RetryFor(ctx, func() error { return c.try(ctx, f) }, func(err error) remote.Cause {
 		switch class := classOf(err); {
 		case class == locked:
-			return remote.Cause{
-				What:   name + ", in which another session holds a lock",
-				Remedy: "end the transaction of that session; readers of SQLite need PRAGMA journal_mode = WAL",
+			advice := "end the transaction of that session"
+			if !c.isMySQL {
+				advice += "; readers of SQLite need PRAGMA journal_mode = WAL"
 			}
+			return remote.Cause{What: name + ", in which another session holds a lock", Remedy: advice}
 		case !c.login.HasSucceeded():
 		case class == denied:
 			return remote.Cause{What: name + ", which refuses the login: " + err.Error(), Remedy: "correct the DSN"}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/flyball-stream/flyball/dataflow/operator"
@@ -23,7 +24,10 @@ func (w *writer) attempt(ctx context.Context, records []record) (refusal, err er
 	isUpsert := w.layout.Keys > 0 && !records[0].isDeletion()
 	switch class := classOf(err); {
 	case class == collided && isUpsert, err == nil && isUpsert && !w.isMySQL && changed < int64(len(records)):
-		refusal = fmt.Errorf("%w; to tell all texts apart, a key needs a type such as %s", errCollision, w.keyText)
+		refusal = errCollision
+		if slices.ContainsFunc(w.layout.Columns[:w.layout.Keys], func(c slot) bool { return c.IsCollated }) {
+			refusal = fmt.Errorf("%w; to tell all texts apart, a key needs a type such as %s", refusal, w.keyText)
+		}
 	case class == refused:
 		refusal = errors.Unwrap(err)
 	case err != nil:

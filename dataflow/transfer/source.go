@@ -152,10 +152,12 @@ func (d *directory) findJournal(site operator.Site) (string, error) {
 
 func checkDirectory(dir string) error {
 	info, err := os.Stat(dir)
-	if err != nil {
+	switch {
+	case errors.Is(err, os.ErrNotExist):
 		return fmt.Errorf("read directory: %w; create it, or correct the path", err)
-	}
-	if !info.IsDir() {
+	case err != nil:
+		return fmt.Errorf("read directory: %w", err)
+	case !info.IsDir():
 		return fmt.Errorf("read directory %q: it is a file; pass the directory that has the files", dir)
 	}
 	return nil

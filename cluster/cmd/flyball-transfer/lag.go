@@ -76,8 +76,11 @@ func countUnread(ctx context.Context, files kafka.Topic, ends []*summary) (map[s
 		}
 		group := groupOf(files.Name, end.Place)
 		if unread[end.Place], err = lagOf(ctx, kadm.NewClient(client), files.Name, group); err != nil {
-			return nil, fmt.Errorf("compare the topic %s with the consumer group %s of %q: %w; status must be allowed "+
-				"to describe both", files.Name, group, end.Place, err)
+			if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed) {
+				err = fmt.Errorf("%w; status must be allowed to describe both", err)
+			}
+			return nil, fmt.Errorf("compare the topic %s with the consumer group %s of %q: %w", files.Name, group,
+				end.Place, err)
 		}
 	}
 	return unread, nil

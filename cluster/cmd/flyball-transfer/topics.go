@@ -65,7 +65,7 @@ func (m *makeTopics) run(ctx context.Context, out io.Writer, _ []string) error {
 			fmt.Fprintf(out, "made the topic %s\n", t.name)
 		case errors.Is(err, kerr.TopicAlreadyExists), !isMade && exists(ctx, admin, t.name):
 			fmt.Fprintf(out, "the topic %s exists\n", t.name)
-		case !isMade:
+		case !isMade && !isMistake(err):
 			return fmt.Errorf("make the topic %s: %w; if the service lets no client make topics, use its "+
 				"console, and give %s %d partitions and cleanup.policy=compact",
 				t.name, err, m.status().Name, statusPartitions)
@@ -148,4 +148,10 @@ func readAll(ctx context.Context, from kafka.Topic, each func(*kgo.Record) error
 		}
 	}
 	return nil
+}
+
+// isMistake reports whether the brokers have refused a topic for its name or its settings, and would make another.
+func isMistake(err error) bool {
+	return errors.Is(err, kerr.InvalidTopicException) || errors.Is(err, kerr.InvalidPartitions) ||
+		errors.Is(err, kerr.InvalidReplicationFactor)
 }
