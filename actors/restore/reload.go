@@ -61,11 +61,16 @@ func (f *filler) withoutReloads(all []Refusal) (left []Refusal) {
 		if err := f.gone[r.Step]; err != nil {
 			r.Err = fmt.Errorf("%w: %w; to read the rows that are left, %s", r.Err, err, remedy.Say(remedy.StartAnew))
 		}
-		if f.reloadOf(f.graph.Step(r.Step)) == nil {
-			left = append(left, r)
-		} else {
+		s := f.graph.Step(r.Step)
+		if f.reloadOf(s) != nil {
 			left = append(left, f.repeats(r.Step)...)
+			continue
 		}
+		if s != nil && s.Reloads {
+			r.Err = fmt.Errorf("%w. With -drop-state alone, the table is not read again: it starts empty, and so do "+
+				"the results that depend on it", r.Err)
+		}
+		left = append(left, r)
 	}
 	return left
 }

@@ -51,7 +51,7 @@ func (e Endpoint) check() error {
 	case e.Timeout < 0:
 		return fmt.Errorf("the timeout is %v; want 0 or more", e.Timeout)
 	case e.TokenHeader != "" && (e.Token == "" || !isHeaderName(e.TokenHeader)):
-		return fmt.Errorf(remedy.Say("TokenHeader")+" is %q; it needs a Token, and must be the name of a header",
+		return fmt.Errorf(remedy.Say("TokenHeader")+" is %q; it needs a token, and must be the name of a header",
 			e.TokenHeader)
 	case e.hasSecretURL():
 		return nil

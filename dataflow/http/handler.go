@@ -248,7 +248,7 @@ func (r *reader) checkID(id string, h http.Header, body []byte) *rejection {
 	if id == "" {
 		if s.IDHeader == "" && h.Get(shopifyID) != "" && r.mayLog(shopifyID) {
 			r.troubles.Renew(s.site, shopifyID, "repeated webhooks of Shopify are not dropped",
-				"set IDHeader to "+shopifyID)
+				"set "+remedy.Say("IDHeader")+" to "+shopifyID)
 		}
 		return nil
 	}
@@ -266,7 +266,7 @@ func (r *reader) checkID(id string, h http.Header, body []byte) *rejection {
 	if r.mayLog("reused") {
 		what := fmt.Sprintf("a webhook has the known ID %q and another body, and is dropped", id)
 		r.troubles.Renew(s.site, "reused", what, "have its sender give each event its own ID; to tell it, set "+
-			"RefuseReusedIDs")
+			remedy.Say("RefuseReusedIDs"))
 	}
 	return nil
 }

@@ -91,7 +91,7 @@ func (l *Listener) check(from *Sender) error {
 		return fmt.Errorf(remedy.Say("TokenHeader is %q; want the name of a header, with a Token and no User"),
 			l.TokenHeader)
 	case l.User != "" && (l.Token == "" || strings.Contains(l.User, ":")):
-		return errors.New("a User needs a Token as its password, and has no colon")
+		return remedy.Error("a User needs a Token as its password, and has no colon")
 	case l.Status/100 != 2:
 		return fmt.Errorf("the status is %d; want 200 to 299", l.Status)
 	case l.RefuseReusedIDs && l.Remember < 0:

@@ -193,7 +193,7 @@ func (e Endpoint) checkOAuth() error {
 		return errors.New(
 			remedy.Say("TokenParams is not valid") + "; want NAME=VALUE&NAME=VALUE, with escapes as in a URL")
 	case e.Token != "":
-		return errors.New("both Token and " + remedy.Say("TokenURL") + " are set; remove one")
+		return errors.New("both a token and " + remedy.Say("TokenURL") + " are set; remove one")
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/schema"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/wal"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 )
 
 // A relation is a table as the stream has last described it. That may be long ago, or before a snapshot.
@@ -88,7 +89,8 @@ func (l *layout) locate(columns []boundColumn, m *pglogrepl.RelationMessage, isK
 			err = fmt.Errorf("it had no column %s", c.SQL)
 		case i < 0,
 			!isKey && !l.skipsSnapshot && m.Columns[i].DataType != c.Type && !known.Had(m.Columns[i].DataType):
-			err = fmt.Errorf("column %s was missing or had another type; if it was dropped, remove its field", c.SQL)
+			err = fmt.Errorf("column %s was missing or had another type; if it was dropped, %s", c.SQL,
+				remedy.Say("remove its field"))
 		}
 		at = append(at, i)
 	}

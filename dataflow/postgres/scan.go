@@ -11,6 +11,7 @@ import (
 	"github.com/flyball-stream/flyball/dataflow/operator"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/catalog"
 	"github.com/flyball-stream/flyball/dataflow/postgres/internal/position"
+	"github.com/flyball-stream/flyball/dataflow/remedy"
 	"github.com/flyball-stream/flyball/dataflow/remote"
 )
 
@@ -199,15 +200,15 @@ func (r *reader) refuseRange(s *scan, err error) error {
 	if s.isBag {
 		place = "one of its rows"
 	}
-	remedy := "remove the cause"
+	advice := "remove the cause"
 	switch code := catalog.SQLState(err); {
 	case strings.HasPrefix(code, "22"):
-		remedy = "correct that row's value or remove its field"
+		advice = "correct that row's value or " + remedy.Say("remove its field")
 	case code == "53400":
-		remedy = "raise the limit for user " + r.session.server.User
+		advice = "raise the limit for user " + r.session.server.User
 	}
 	return operator.Permanent(fmt.Errorf("the snapshot of table %s fails at %s: %w; %s, and it goes on at the next start",
-		s.table.SQL, place, err, remedy))
+		s.table.SQL, place, err, advice))
 }
 
 // emitRange fills the batch with rows of the range, and extends it in the position to the latest of them.

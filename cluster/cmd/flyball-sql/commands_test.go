@@ -36,7 +36,8 @@ func TestCommandLine(t *testing.T) {
 func TestHelpOfKeep(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
-	help := u.run(0, "help keep", "in between (default 10s)", "40ms without -interval and -governor", "(default keep)")
+	help := u.run(0, "help keep", "at checkpoints (default 10s)", "40ms without -interval and -governor",
+		"(default keep)")
 	for _, text := range []string{"(default 1s)", "-copies-url", "-standby", "-drop-state"} {
 		if strings.Contains(help, text) {
 			t.Errorf("the help of keep has %q", text)
@@ -112,6 +113,9 @@ func TestKills(t *testing.T) {
 	out := s.run(1, "run shop.sql -state state -quiet", "Undo the change", "-drop-state", "from now on")
 	if strings.Count(out, `step "totals/`) != 1 || goName.MatchString(out) {
 		t.Errorf("want one refusal, without Go:\n%s", out)
+	}
+	if strings.Contains(out, "starts empty") {
+		t.Errorf("the refusal warns of an empty table, although all tables keep their rows:\n%s", out)
 	}
 }
 

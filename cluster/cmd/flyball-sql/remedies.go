@@ -32,12 +32,12 @@ var phrases = []struct{ inGo, inSQL string }{
 	// Changed scripts.
 	{"undo the change, or discard that with -drop-state",
 		"undo the change, choose another -name for new state, or submit once with -drop-state, after which the " +
-			"query counts streams from now on and stored rows in full; a listed table in files or Kafka starts empty"},
+			"query counts streams from now on and stored rows in full"},
 	{"Undo the change, or resume with the program that took the checkpoint.",
-		"Undo the change, start with new state, or start once with -drop-state."},
+		"Undo the change, or start with new state."},
 	{"-drop-state discards what is listed: such state starts empty, and output",
-		"The listed queries then count streams from now on and stored rows in full. A listed table in files or Kafka " +
-			"is not read again: it starts empty, and so do the results that depend on it. Listed output"},
+		"Or start once with -drop-state: the listed queries then count streams from now on and stored rows in full, " +
+			"and their output"},
 	{"if the step has another name now, give it dataflow.Alias(%q)", "its query is gone, renamed or changed%.0s"},
 	{"if the step has another name now, give it dataflow.ReadAlias(%q)",
 		"its table is renamed, or no query reads it%.0s"},
@@ -195,6 +195,7 @@ var phrases = []struct{ inGo, inSQL string }{
 	{"postgres.Publication(\"flyball\")", "publication = 'flyball'"},
 	{"postgres.FixedKeys if keys never change", "fixed_keys = false to read the table again in that case"},
 	{"tag its field db:\"-\"", "leave it out of the script's table"},
+	{"remove its field", "leave the column out of the script's table"},
 	{"has another field; if that was only renamed, tag it flyball:%q", "is declared differently%.0s"},
 
 	// Object stores.
@@ -234,6 +235,9 @@ var phrases = []struct{ inGo, inSQL string }{
 	{"raise the option RateLimit, or use Batch", "raise the option rate_limit, or use batch"},
 	{"MaxPending; raise that, or send smaller batches", "max_pending; raise that, or send smaller batches"},
 	{"TokenHeader", "token_header"},
+	{"IDHeader", "id_header"},
+	{"RefuseReusedIDs", "refuse_reused_ids = true"},
+	{"a User needs a Token as its password, and has no colon", "a user needs a token as its password, and has no colon"},
 	{"TokenURL", "token_url"},
 	{"; if that says that it has the record, use the option http.AcceptOn, or else http.RefuseOn",
 		"; if that says that it has the record, use the option accept_on, or else refuse_on"},

@@ -19,7 +19,7 @@ import (
 
 var (
 	// goName matches advice for Go: an exported name, a tag, or a flag of a connector's struct.
-	goName = regexp.MustCompile(`(\b[a-z]{3,}|%(\[\d\])?[sv])\.[A-Z]\w+|\b([A-Z][a-z]+)([A-Z][a-z]+|URL|ID)+\b|` +
+	goName = regexp.MustCompile(`(\b[a-z]{3,}|%(\[\d\])?[sv])\.[A-Z]\w+|\b([A-Z][a-z]+|ID)([A-Z][a-z]+|URL|IDs?)+\b|` +
 		`\boption [A-Z]\w+|\b(tags?|pointer|TTL)\b| -(kafka|store|postgres|registry)-[a-z-]+`)
 	verb = regexp.MustCompile(`%(\.0)?[a-z]`)
 )

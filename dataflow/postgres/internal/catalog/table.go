@@ -201,7 +201,8 @@ func (s *Server) Check(t *Table, n Needs) error {
 	for _, c := range t.Columns {
 		isRead := slices.Contains(n.Columns, c) || slices.Contains(t.Key, c)
 		p.add(isRead && c.Generated && (t.Details[c.Number].IsVirtual || s.Version < 18),
-			"has the generated column %s, which the server does not send; remove its field", c.SQL)
+			"has the generated column %s, which the server does not send; %s", c.SQL,
+			remedy.Say("remove its field"))
 	}
 	return p.err
 }

@@ -175,7 +175,7 @@ func checkAddresses(s registry.Server) error {
 			return errors.New("an address is not a URL; use one such as http://registry:8081")
 		}
 		if u.User != nil {
-			return errors.New("an address contains a user or password; give them as User and Password")
+			return errors.New("an address contains a user or password; give them separately, as user and password")
 		}
 	}
 	return nil

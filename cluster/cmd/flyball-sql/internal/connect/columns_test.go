@@ -103,7 +103,8 @@ func TestChangedColumnsAreReadAgain(t *testing.T) {
 			if source.lose != nil {
 				source.lose()
 				changed := script("b bigint", "SELECT shop, sum(b) AS total FROM t JOIN shops USING (shop) GROUP BY 1")
-				p.refuses(p.start(changed), "t/rows", "rows that are left", "another name", "-drop-state")
+				p.refuses(p.start(changed), "t/rows", "rows that are left", "another name", "-drop-state",
+					"it starts empty")
 
 				addRows(len(versions)) // a source that does not follow its file needs one
 				renamed := strings.NewReplacer("TABLE t ", "TABLE u ", "FROM t ", "FROM u ").Replace(changed)

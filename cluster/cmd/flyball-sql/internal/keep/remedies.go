@@ -17,6 +17,8 @@ var phrases = map[string]string{
 	", or give the table the option reread": "",
 	"leave it out of the script's table":    "leave it out of the view",
 
+	"leave the column out of the script's table": "leave the column out of the view",
+
 	", or count and drop them with SET on_error = 'drop'": " in the view, or correct the row",
 	"recent(table, interval), windows, or fewer keys":     "-memory with -disk, or a view with fewer rows",
 
