@@ -84,7 +84,8 @@ func TestKeepMissesMigrations(t *testing.T) {
 func TestKeepRepeatsNothing(t *testing.T) {
 	long.Gate(t)
 	const cities = "CREATE OR REPLACE VIEW cities AS SELECT DISTINCT city FROM orders"
-	a := newAdmin(t, cities+"; CREATE VIEW shares AS SELECT id, price / (SELECT sum(price) FROM orders) AS s FROM orders")
+	const shares = "CREATE VIEW shares AS SELECT id, price / (SELECT sum(price) FROM orders) AS s FROM orders"
+	a := newAdmin(t, cities+";"+shares)
 	p := a.live("cities shares")
 	p.awaitText("shares_live is live")
 	p.awaitText("cities_live is live")
