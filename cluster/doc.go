@@ -128,6 +128,6 @@
 //
 // # See also
 //
-// Package actors runs flows, and packages cluster/node and cluster/link connect nodes. docs/operating/clusters.md
-// explains how to operate a cluster.
+// Package dataflow has the verbs from which flows are built. The page docs/operating/choosing.md compares the ways to
+// deploy them.
 package cluster

@@ -166,7 +166,7 @@
 //
 // Until its checkpoint has committed, a file is hidden, as .hourly-….jsonl.pending in the directory
 // .hourly.jsonl.work. A start lists only that directory, unless it goes back to an older checkpoint,
-// or follows another run or a release up to 0.5.0. The commit gives the file its name in one step.
+// or follows another run. The commit gives the file its name in one step.
 // A visible file is complete, and the file and its name are synced to disk.
 //
 // The sink overwrites no file, and removes only hidden files with its own names. The hidden file

@@ -28,8 +28,6 @@ import (
 // [Select] leave out. It does wait for markers below it, and for older ones in its directory. Each version of a marker
 // has a whole manifest, with about 50 bytes and the path for each file. So markers do not suit a directory that has
 // one for each file.
-//
-// Receivers of release 0.5.0 ignore manifests, and store a marker at once.
 func Markers(patterns ...string) dataflow.ReadOption[Chunk] {
 	return option("Markers", func(d *directory) error {
 		return errors.Join(d.cfg.Names.Markers(patterns...), d.checkMarkers())

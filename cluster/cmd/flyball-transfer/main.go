@@ -31,11 +31,11 @@
 // A receiver with -openmsi orders the uploads of a file by the times of their records. If a content is uploaded twice
 // with another one between, and the receiver reads their chunks interleaved, status may list the file as incomplete
 // until it is uploaded again. The receiver commits its positions to the consumer group flyball-transfer-HASH, which
-// status reads. Files that were incomplete under release 0.5.0 are listed only after their next chunk.
+// status reads.
 //
 // Each marker is sent with a list of all files below its directory, so -marker does not suit a directory with a marker
-// for each file. With -bucket, a marker also waits for objects that an earlier release or state has stored; send these
-// with -again.
+// for each file. With -bucket, a marker also waits for objects that an earlier state has stored; send these with
+// -again.
 package main
 
 import (
