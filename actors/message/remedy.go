@@ -36,12 +36,17 @@ func (e *TaskError) Remedy() string {
 		return remedy.Say("The step failed. Fix it and rerun; with -state the flow resumes from its last " +
 			"commit. If bad records are the cause, dataflow.TryMap can send them to a stream.")
 	}
+	if e.isOfConnector() && operator.IsPermanent(e.Err) {
+		return "" // only the connector knows whether input, flow or service is at fault, and its error says so
+	}
 	return remedies[e.Kind].record
 }
 
+func (e *TaskError) isOfConnector() bool { return e.Kind == Source || e.Kind == Sink }
+
 // systemRemedy returns the remedy for an error of the operating system.
 func (e *TaskError) systemRemedy() string {
-	text, isConnector := remedies[e.Kind].system, e.Kind == Source || e.Kind == Sink
+	text, isConnector := remedies[e.Kind].system, e.isOfConnector()
 	switch network, isNetwork := errors.AsType[*net.OpError](e.Err); {
 	case isNetwork && network.Op == "listen":
 		return listenRemedy

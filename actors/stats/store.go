@@ -13,6 +13,8 @@ type Store struct {
 	Elsewhere string
 	// Protect says how to keep checkpoints from vanishing, and Revive how to end an outage.
 	Protect, Revive string
+	// Delete says how to delete the checkpoints, and nothing else of their job.
+	Delete string
 	// IsDatabase says that jobs share the store, and are told apart by their names.
 	IsDatabase bool
 
@@ -26,12 +28,14 @@ var (
 		Elsewhere: "name a new prefix (-copies-url)",
 		Protect:   "let no lifecycle rule or other program delete or archive them",
 		Revive:    "bring the store back, or correct its address or keys",
+		Delete:    "delete the objects below its prefix",
 	}
 	directoryStore = Store{
 		Name: "the directory of -copies-url", Kind: "a directory", beforeURL: "the directory ", Entry: "the file",
 		Elsewhere: "name a new directory (-copies-url)",
 		Protect:   "let no other program delete its files",
 		Revive:    "mount the directory again, or make it writable and free some space there",
+		Delete:    "delete the files there",
 	}
 	postgresStore = Store{
 		Name: "PostgreSQL", Kind: "PostgreSQL", beforeURL: "PostgreSQL at ",
@@ -39,6 +43,7 @@ var (
 		Elsewhere:  "choose another job name (-job, or submit -name) or another database (-copies-url)",
 		Protect:    "let no other program delete rows of the table flyball_blobs",
 		Revive:     "make the database accept writes again, or correct its address or password",
+		Delete:     "delete the job's rows of the table flyball_blobs, which have its name in the column prefix",
 		IsDatabase: true,
 	}
 	otherStore = Store{
@@ -47,6 +52,7 @@ var (
 		Elsewhere: "name an empty store (-copies-url)",
 		Protect:   "let no other program delete them",
 		Revive:    "bring the store back, or correct its address or credentials",
+		Delete:    "delete them there",
 	}
 )
 

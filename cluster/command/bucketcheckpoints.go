@@ -43,7 +43,8 @@ func (a *app) survey(ctx context.Context) (*remote.Bucket, *remote.Survey, error
 	switch {
 	case err != nil:
 	case s.IsEmpty() && words.IsDatabase:
-		err = fmt.Errorf("%s holds no checkpoints; give the -copies-url and the -job that the flow ran with", url)
+		err = fmt.Errorf("%s holds no checkpoints; name the job with -job. By default, a job has the name of its "+
+			"flow or script", url)
 	case s.IsEmpty():
 		err = fmt.Errorf("%s holds no checkpoints; give the -copies-url that the flow ran with", url)
 	case s.IsBehind():

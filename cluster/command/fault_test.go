@@ -45,6 +45,15 @@ func TestPermanentErrorAdvisesNoRestarts(t *testing.T) {
 	}
 }
 
+func TestRefusalKeepsItsOwnRemedy(t *testing.T) {
+	for _, kind := range []message.Kind{message.Source, message.Sink} {
+		failure := &message.TaskError{Kind: kind, Err: operator.Permanent(errors.New("start with -reread all"))}
+		if got := failure.Remedy(); got != "" {
+			t.Errorf("%v: got %q, want no further advice", kind, got)
+		}
+	}
+}
+
 func TestStackHasOnlyFramesOfFlow(t *testing.T) {
 	const stack = `goroutine 6 [running]:
 runtime/debug.Stack()

@@ -143,3 +143,17 @@ func TestMessagesNameTheStore(t *testing.T) {
 		})
 	}
 }
+
+// TestLeavingAStore follows the warning of a run that goes on without its store.
+func TestLeavingAStore(t *testing.T) {
+	u := &storeUser{t, "file", t.TempDir(), halves(make(chan os.Signal, 2)), regexp.MustCompile("bucket")}
+	run := "run -interval -1s -out " + t.TempDir() + " -state " + t.TempDir()
+	u.want(run+u.flag("a"), ExitOK)
+
+	u.flow = halves(nil)
+	u.want(run, ExitOK, "or delete the files there", "Do not run forget")
+	if err := os.RemoveAll(filepath.Join(u.root, "a")); err != nil {
+		t.Fatal(err)
+	}
+	u.want("checkpoints list"+u.flag("a"), ExitFailure, "holds no checkpoints")
+}

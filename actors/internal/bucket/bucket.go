@@ -442,7 +442,9 @@ func (t *Tier) AddStats(s *stats.Job) {
 // WarnIfLeft warns if a job goes on from a checkpoint that was copied to a bucket other than c, which may be nil.
 func WarnIfLeft(c *Config, restored *snapshot.Manifest, log *slog.Logger) {
 	if restored != nil && !restored.Final && restored.Bucket != "" && (c == nil || restored.Bucket != c.URL) {
-		log.Warn("checkpoints are no longer copied to "+stats.StoreAt(restored.Bucket).Kind+", and a later run from "+
-			"there would repeat output; delete those copies, or pass -copies-url", "url", restored.Bucket)
+		old := stats.StoreAt(restored.Bucket)
+		log.Warn("checkpoints are no longer copied to "+old.Kind+", and a later run from there would repeat output; "+
+			"pass -copies-url, or "+old.Delete+". Do not run forget, which also drops replication slots and sessions",
+			"url", restored.Bucket)
 	}
 }

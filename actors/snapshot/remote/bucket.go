@@ -129,6 +129,19 @@ type request func(ctx context.Context, progress func()) error
 // A finalError ends the tries of a request, because it is no failure of the bucket.
 type finalError struct{ error }
 
+// inDatabase has the words for requests to a database, whose user knows nothing of objects and their names.
+var inDatabase = map[string]string{
+	"list": "list checkpoints", "get": "read state", "put": "write state", "delete": "delete state",
+}
+
+// describe returns the words for a request.
+func (b *Bucket) describe(verb, name string) string {
+	if b.words.IsDatabase {
+		return inDatabase[verb]
+	}
+	return verb + " " + name
+}
+
 // repeat tries a request until it succeeds. What describes the request in errors.
 func (b *Bucket) repeat(ctx context.Context, what string, r request) error {
 	c := &call{heard: time.Now()}
@@ -202,7 +215,7 @@ func (b *Bucket) try(ctx context.Context, r request, heard func()) error {
 
 // list returns the objects in a directory.
 func (b *Bucket) list(ctx context.Context, dir string) (all []blob.Object, err error) {
-	err = b.repeat(ctx, "list "+dir, func(ctx context.Context, progress func()) error {
+	err = b.repeat(ctx, b.describe("list", dir), func(ctx context.Context, progress func()) error {
 		all = nil
 		for o, err := range b.store.List(ctx, dir) {
 			if err != nil {
@@ -223,7 +236,7 @@ func (b *Bucket) put(ctx context.Context, name string, data []byte) error {
 
 // putFrom writes an object. Each try gets a body from open. An error of the body ends the tries.
 func (b *Bucket) putFrom(ctx context.Context, name string, size int64, open func(context.Context) io.ReaderAt) error {
-	err := b.repeat(ctx, "put "+name, func(ctx context.Context, progress func()) error {
+	err := b.repeat(ctx, b.describe("put", name), func(ctx context.Context, progress func()) error {
 		ctx, fail := context.WithCancelCause(ctx)
 		defer fail(nil)
 		body := open(ctx)
@@ -253,7 +266,7 @@ const deleteBatch = 1000
 func (b *Bucket) delete(ctx context.Context, names []string) error {
 	for batch := range slices.Chunk(names, deleteBatch) {
 		remove := func(ctx context.Context, _ func()) error { return b.guard.Delete(ctx, batch) }
-		if err := b.repeat(ctx, "delete "+batch[0], remove); err != nil {
+		if err := b.repeat(ctx, b.describe("delete", batch[0]), remove); err != nil {
 			return b.explainLoss(ctx, err)
 		}
 	}
@@ -274,7 +287,7 @@ func (f reader) Read(p []byte) (int, error) { return f(p) }
 func (b *Bucket) get(
 	ctx context.Context, name string, span func() (offset, n int64), read func(io.Reader) error,
 ) error {
-	return b.repeat(ctx, "get "+name, func(ctx context.Context, progress func()) error {
+	return b.repeat(ctx, b.describe("get", name), func(ctx context.Context, progress func()) error {
 		offset, n := span()
 		body, err := b.store.Get(ctx, name, offset, n)
 		if errors.Is(err, fs.ErrNotExist) {

@@ -46,6 +46,9 @@ func TestKeepSuspendsOneView(t *testing.T) {
 			}
 			standby := a.live("")
 			a.do(c.migration)
+			if c.migration == dropKey { // PostgreSQL refuses the write while the table is published
+				a.awaitAnswer(p, "SELECT count(*) FROM pg_publication_tables WHERE tablename = 'stock'", "0")
+			}
 			othersGoOn()
 			p.stop()
 			p = standby
@@ -107,6 +110,17 @@ func TestKeepRepeatsNothing(t *testing.T) {
 			t.Errorf("it says %q %d times, want %d", text, got, want)
 		}
 	}
+}
+
+// TestKeepNamesJobs follows the hint after a mistyped name.
+func TestKeepNamesJobs(t *testing.T) {
+	long.Gate(t)
+	a := newAdmin(t, stockSQL+countSQL)
+	a.live("counts")
+	const hint = `for -job, the database has only "keep"`
+	a.run(1, a.keep("-verify -job typo"), hint)
+	a.run(0, a.keep("-remove -job typo"), hint)
+	a.run(0, a.keep("-verify -job keep"), "counts_live equals")
 }
 
 // TestKeepWidensColumn writes a value that is too long for the running script and for its table.

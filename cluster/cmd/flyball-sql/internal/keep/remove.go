@@ -26,7 +26,7 @@ func (k *keeper) remove(ctx context.Context, names []string) error {
 		}
 		chosen, err := k.choose(ctx, jobs, names)
 		if err == nil && len(chosen) == 0 {
-			fmt.Fprintln(k.host.Stdout(), "there is no table to remove")
+			fmt.Fprintln(k.host.Stdout(), "there is no table to remove"+hintAtJobs(jobs))
 			return d.atomically(ctx, func() error { return d.uninstall(ctx) }) // after a kill during the first start
 		}
 		for _, j := range jobs {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -255,6 +257,18 @@ func (d *database) lookUp(ctx context.Context, jobs []*job, name string) (*job, 
 			`'sales."Daily"'; keep -check URL lists all views`, name)
 	}
 	return nil, &view{Name: r.SQL, Source: r}, nil
+}
+
+// hintAtJobs returns a clause that names the existing jobs, for a -job that is none of them.
+func hintAtJobs(jobs []*job) string {
+	if len(jobs) == 0 {
+		return ""
+	}
+	var names []string
+	for _, j := range jobs {
+		names = append(names, strconv.Quote(j.Name))
+	}
+	return "; for -job, the database has only " + strings.Join(names, ", ")
 }
 
 // choose returns the kept views with some names, or without a name all that -job allows.

@@ -36,7 +36,7 @@ func (k *keeper) verify(ctx context.Context, names []string) error {
 		return err
 	}
 	if len(chosen) == 0 {
-		return errors.New("no view is kept, so there is nothing to verify")
+		return errors.New("no view is kept, so there is nothing to verify" + hintAtJobs(jobs))
 	}
 	codes := map[int]bool{}
 	for _, j := range jobs {
