@@ -33,7 +33,7 @@ func TestAPI(t *testing.T) {
 const firstRelease = "93adae4"
 
 // superseded are the releases whose names a later list repeats. Only the deep tier checks their own lists.
-var superseded = []string{firstRelease, "bd19e093", "d85cc961", "ed8d0347"}
+var superseded = []string{firstRelease, "bd19e093", "d85cc961", "ed8d0347", "e36464fb"}
 
 // names lists the exported names that are in the scope of a release.
 func names(t *testing.T, release string) string {
