@@ -119,9 +119,16 @@ func (w *sparseWriter) Write(p []byte) (n int, err error) {
 // gateClusters are the stored clusters that the gate starts: the oldest, which is migrated, and two with later formats.
 var gateClusters = []string{firstRelease + "/peers-stop", "bd19e093/cluster-kill", "ed8d0347/excerpts-kill"}
 
-// skipUnlessDue leaves the state of a stopped flow to the deep tier if its release has also stored it killed.
+// sampled are the releases of whose states the gate resumes half. Later ones have stored the same flows.
+var sampled = []string{"bd19e093", "d85cc961", "ed8d0347"}
+
+// skipUnlessDue leaves the state of a stopped flow to the deep tier if its release has also stored it killed, and half
+// of the states of the sampled releases.
 func skipUnlessDue(t *testing.T, archive string) {
 	t.Helper()
+	if slices.Contains(sampled, filepath.Base(filepath.Dir(archive))) {
+		long.Sample(t, 2)
+	}
 	if prefix, isStopped := strings.CutSuffix(archive, "-stop.tar.gz"); isStopped {
 		if _, err := os.Stat(prefix + "-kill.tar.gz"); err == nil {
 			long.Only(t)

@@ -65,3 +65,13 @@ func served(address, table, key string) (n int, ok bool) {
 	n, err := strconv.Atoi(strings.TrimSpace(text))
 	return n, err == nil
 }
+
+// A tableEvent is the data of an event at /watch, for a table of numbers.
+type tableEvent struct {
+	Start   bool
+	Changes []struct {
+		Key string
+		Row int
+	}
+	Commit any
+}

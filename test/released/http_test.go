@@ -120,7 +120,8 @@ func scrapeWindows(t *testing.T, m metrics) {
 	}
 }
 
-// askTable reads a row of a served table. Its flow has a disk and a bucket, which have metrics of their own.
+// askTable reads and watches a row of a served table; [TestWithheld] watches a whole one. Its flow has a disk and a
+// bucket, which have metrics of their own.
 func askTable(t *testing.T, m metrics) {
 	t.Helper()
 	address, dir := port.Reserve(t), t.TempDir()
@@ -130,6 +131,7 @@ func askTable(t *testing.T, m metrics) {
 	for _, path := range []string{
 		"/readyz", "/tables/price/1", "/jobs/trades/tables/price/1",
 		"/tables/price?key=1", "/jobs/trades/tables/price?key=1",
+		"/watch/price/1?once", "/jobs/trades/watch/price/1?once",
 	} {
 		p.await(t, path, func() bool { return succeeds(address, path) })
 	}

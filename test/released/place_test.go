@@ -40,7 +40,7 @@ func built(t *testing.T) {
 		}
 		_, err = inModule("go", "build", testprogram.Tags(), "-ldflags=-s",
 			"-o", dir+"/", "./flows", "./second", "./third", "./fifth", "./changes", "./rolled", "./suite",
-			"./logged", "./sixth", "./api/...")
+			"./logged", "./sixth", "./seventh", "./api/...")
 		if err != nil {
 			return fmt.Errorf("programs of an earlier release do not compile: %w", err)
 		}
@@ -53,7 +53,8 @@ func built(t *testing.T) {
 func writePrograms(source string) error {
 	if examined() != today {
 		return newModule(module, "programs", source, "dataflow/kafka", "dataflow/objects", "dataflow/registry",
-			"dataflow/parquet", "dataflow/postgres", "dataflow/sql", "dataflow/aws", "dataflow/brokers", "dataflow/nats")
+			"dataflow/parquet", "dataflow/postgres", "dataflow/sql", "dataflow/aws", "dataflow/brokers",
+			"dataflow/nats", "examples/sensors") // the example requires SQLite
 	}
 	if err := copyPrograms(module, "programs"); err != nil {
 		return err
@@ -84,6 +85,7 @@ func rolled(args ...string) program  { return inPlace("rolled", args) }
 func logged(args ...string) program  { return inPlace("logged", args) }
 func fifth(args ...string) program   { return inPlace("fifth", args) }
 func sixth(args ...string) program   { return inPlace("sixth", args) }
+func seventh(args ...string) program { return inPlace("seventh", args) }
 func changes(args ...string) program { return inPlace("changes", args) }
 func suite(args ...string) program   { return inPlace("suite", args) }
 

@@ -36,6 +36,10 @@ func parameters(name string) []string {
 		return []string{"-committed", committedFile, "-out", filepath.Join(dir, "out", "o")}
 	case "queued":
 		return []string{"-dir", dir}
+	case "appended":
+		return []string{"-database", appendedDatabase}
+	case "withheld":
+		return nil
 	case "tuned":
 		return []string{"-hurry", hurry, "-out", filepath.Join(dir, "out", "o")}
 	}
@@ -59,6 +63,8 @@ func programOf(name string) func(args ...string) program {
 		return logged
 	case "held", "queued":
 		return sixth
+	case "withheld", "appended":
+		return seventh
 	}
 	return flows
 }

@@ -50,6 +50,9 @@ func TestStore(t *testing.T) {
 	}
 	storeArchive(t, "savepoint", storeSavepoint, "windows")
 	storeArchive(t, "bucket", storeBucket, "windows")
+	storeArchive(t, "withheld-kill", storeWithheld, "withheld")
+	storeArchive(t, "appended-kill", storeAppended, "appended")
+	storeArchive(t, "replaced-kill", storeReplaced, "follow")
 	for _, c := range clusters {
 		signal := syscall.SIGTERM
 		if strings.HasSuffix(c.archive, "kill") {
