@@ -33,9 +33,6 @@ DELETE FROM visits WHERE customer = 20 - %[1]d OR ctid = (SELECT min(ctid) FROM 
 INSERT INTO visits VALUES (%[1]d, current_date), (%[1]d, current_date);
 UPDATE customers SET tier = CASE tier WHEN 'gold' THEN NULL ELSE tier 'gold' END WHERE id = %[1]d`
 
-// lastUnpaced is release 0.6.0.
-const lastUnpaced version = "05c75d9d"
-
 func startKeep(t *testing.T, v version, url string, views ...string) *process {
 	p := v.published(t, "flyball-sql", append([]string{"keep", url}, views...)...).with("TMPDIR=" + t.TempDir()).start(t)
 	p.await(t, "its tables are live", func() bool { return strings.Contains(p.said(), " is live") })
@@ -59,7 +56,7 @@ func TestKeep(t *testing.T) {
 	t.Parallel()
 	url := pgserver.Database(t)
 	pgserver.SQL(t, url, keptSchema)
-	for i, v := range []version{firstKeep, lastUnpaced, today, lastUnpaced, firstNotes, today} {
+	for i, v := range []version{firstKeep, sixthRelease, today, sixthRelease, firstNotes, seventhRelease, today} {
 		pgserver.SQL(t, url, fmt.Sprintf(keptChanges, 2*i))
 		p := startKeep(t, v, url, "recent", "tiers", "first")
 		changeKept(t, url, 2*i+1)
@@ -80,12 +77,34 @@ func TestKeep(t *testing.T) {
 
 var rereadTable = regexp.MustCompile(`reading a table again.* table=public`)
 
+// A job that 0.7.0 has begun has planner 3, and its ledger and details in flyball_keep. Today's build resumes it.
+// Release 0.6.0 may compute its tables again, but they must be right.
+func TestKeepNewJob(t *testing.T) {
+	t.Parallel()
+	url := pgserver.Database(t)
+	pgserver.SQL(t, url, keptSchema)
+	for i, v := range []version{seventhRelease, today, sixthRelease, today} {
+		pgserver.SQL(t, url, fmt.Sprintf(keptChanges, 2*i))
+		p := startKeep(t, v, url, "recent", "tiers")
+		changeKept(t, url, 2*i+1)
+		if i == 1 && (!strings.Contains(p.said(), "restoring checkpoint") || rereadTable.MatchString(p.said())) {
+			t.Errorf("today's build has not resumed:\n%s", p.said())
+		}
+		p.signal(t, syscall.SIGKILL)
+		for _, table := range []string{"job_details", "view_details", "flyball_ledger"} {
+			if pgserver.SQL(t, url, "SELECT count(*) FROM flyball_keep."+table) == "0" {
+				t.Errorf("start %d has left flyball_keep.%s empty", i, table)
+			}
+		}
+	}
+}
+
 // Release 0.6.0 and today's build run a job together, as in a rolling deploy.
 func TestKeepRollingDeploy(t *testing.T) {
 	t.Parallel()
 	url := pgserver.Database(t)
 	pgserver.SQL(t, url, keptSchema)
-	old := startKeep(t, lastUnpaced, url, "recent", "tiers")
+	old := startKeep(t, sixthRelease, url, "recent", "tiers")
 	startKeep(t, today, url)
 	changeKept(t, url, 1)
 	old.signal(t, syscall.SIGKILL)

@@ -46,7 +46,7 @@ func TestKeepWrites(t *testing.T) {
 	long.Only(t)
 	const seconds = 45
 	written := map[version]float64{}
-	for _, v := range []version{lastUnpaced, today} {
+	for _, v := range []version{sixthRelease, today} {
 		url := pgserver.Start(t).URL()
 		pgserver.SQL(t, url, costSchema+
 			"CREATE VIEW shares AS SELECT customer, sum(price) / (SELECT sum(price) FROM orders) FROM orders GROUP BY 1")
@@ -58,7 +58,7 @@ func TestKeepWrites(t *testing.T) {
 		t.Logf("%q: %.2f MiB/s", v, written[v]/seconds/(1<<20))
 		p.signal(t, syscall.SIGKILL)
 	}
-	if share := written[today] / written[lastUnpaced]; share > 0.2 {
+	if share := written[today] / written[sixthRelease]; share > 0.2 {
 		t.Errorf("today's build writes %.2f of the WAL, want at most a fifth", share)
 	}
 }
@@ -69,7 +69,7 @@ func TestKeepWaits(t *testing.T) {
 	for _, n := range []int{1, 20} {
 		urls := map[version]string{}
 		var processes []*process
-		for _, v := range []version{lastUnpaced, today} {
+		for _, v := range []version{sixthRelease, today} {
 			schema, views := costSchema, []string{}
 			for i := range n {
 				views = append(views, fmt.Sprint("v", i))
@@ -85,7 +85,7 @@ func TestKeepWaits(t *testing.T) {
 		var ratios []float64
 		var means []string
 		for range 7 {
-			before := pgbench(t, urls[lastUnpaced], script, "--transactions=60")
+			before := pgbench(t, urls[sixthRelease], script, "--transactions=60")
 			now := pgbench(t, urls[today], script, "--transactions=60")
 			ratios, means = append(ratios, now/before), append(means, fmt.Sprintf("%.1f/%.1f", now, before))
 		}

@@ -17,8 +17,9 @@ import (
 const firstReplicas version = "1e53ad9e"
 
 // The earlier build leads, and is killed with commits in its log and a backlog of POSTs. Today's stands by.
-func TestReplicas(t *testing.T) {
-	t.Parallel()
+func TestReplicas(t *testing.T) { eachOf(t, testReplicas, firstReplicas, seventhRelease) }
+
+func testReplicas(t *testing.T, earlier version) {
 	url := pgserver.Database(t)
 	pgserver.SQL(t, url, "CREATE TABLE events (id int8 PRIMARY KEY, n int8)",
 		"CREATE TABLE total (LIKE events INCLUDING ALL)")
@@ -40,7 +41,7 @@ func TestReplicas(t *testing.T) {
 		})
 	}
 
-	old := start(firstReplicas)
+	old := start(earlier)
 	for id := range 6 {
 		insert(old, 1+id)
 	}
@@ -49,6 +50,10 @@ func TestReplicas(t *testing.T) {
 	next.await(t, "it knows the leader", func() bool { return strings.Contains(next.said(), "standing by: replica") })
 	if pgserver.SQL(t, url, "SELECT count(*) > 1 FROM flyball_blobs WHERE name LIKE 'log/%'") != "t" {
 		t.Fatal("the log has no commit")
+	}
+	const doubts = "SELECT count(*) FROM flyball_blobs WHERE name LIKE 'doubts/%'"
+	if earlier != firstReplicas && pgserver.SQL(t, url, doubts) == "0" {
+		t.Fatal("the store has no note of a possible loss")
 	}
 	old.signal(t, syscall.SIGKILL)
 	old.code(t)

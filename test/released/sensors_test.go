@@ -25,6 +25,7 @@ func TestSensors(t *testing.T) {
 	state := t.TempDir()
 	table(firstSensors, state, "3")
 	table(firstNotes, state, "5")
+	table(seventhRelease, state, "6")
 	table(today, state, "7")
 	got, want := table(firstSensors, state, "9"), table(today, t.TempDir(), "9")
 	if got != want || !strings.Contains(want, "2013-01-09") {

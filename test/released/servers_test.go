@@ -17,16 +17,27 @@ import (
 	"github.com/flyball-stream/flyball/test/kit/wait"
 )
 
-// eachLiveRelease runs a parallel subtest for each release that has connectors.
-func eachLiveRelease(t *testing.T, test func(t *testing.T, release version)) {
+// The releases 0.6.0 and 0.7.0. The second is the commit that has fixed that release's formats.
+const sixthRelease, seventhRelease version = "05c75d9d", "a944fefd"
+
+// eachOf runs a parallel subtest for each of some earlier builds.
+func eachOf(t *testing.T, test func(t *testing.T, earlier version), all ...version) {
 	t.Parallel()
-	for _, file := range glob(t, "testdata/flags/*/connectors.txt") {
-		release := filepath.Base(filepath.Dir(file))
-		t.Run(release, func(t *testing.T) {
+	for _, v := range all {
+		t.Run(string(v), func(t *testing.T) {
 			t.Parallel()
-			test(t, version(release))
+			test(t, v)
 		})
 	}
+}
+
+// eachLiveRelease runs a parallel subtest for each release that has connectors.
+func eachLiveRelease(t *testing.T, test func(t *testing.T, release version)) {
+	var all []version
+	for _, file := range glob(t, "testdata/flags/*/connectors.txt") {
+		all = append(all, version(filepath.Base(filepath.Dir(file))))
+	}
+	eachOf(t, test, all...)
 }
 
 // serversIn returns the value of a variable that names servers.

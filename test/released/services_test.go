@@ -81,8 +81,9 @@ func (r *process) sendWebhook(t *testing.T, address string, id int) {
 
 // The earlier build is killed with a position in a slot and in a bucket, the ID of a webhook, an open object, and full
 // outboxes.
-func TestServices(t *testing.T) {
-	t.Parallel()
+func TestServices(t *testing.T) { eachOf(t, testServices, firstServices, seventhRelease) }
+
+func testServices(t *testing.T, earlier version) {
 	url, hooks := pgserver.Database(t), port.Reserve(t)
 	pgserver.SQL(t, url, "CREATE TABLE received (id int8 PRIMARY KEY, n int8)",
 		"CREATE TABLE copied (LIKE received INCLUDING ALL)", "CREATE TABLE archived (LIKE received)")
@@ -97,7 +98,7 @@ func TestServices(t *testing.T) {
 	forth := append([]string{"-flow", "forth", "-state", t.TempDir()}, args...)
 	back := append([]string{"-flow", "back", "-state", t.TempDir()}, args...)
 
-	p, reader := firstServices.services(t, forth...).start(t), firstServices.services(t, back...).start(t)
+	p, reader := earlier.services(t, forth...).start(t), earlier.services(t, back...).start(t)
 	p.sendWebhook(t, hooks, 1)
 	reader.await(t, "it has read its first object", func() bool { return rows("archived") != "" })
 	posts.isAway.Store(true)
