@@ -22,45 +22,64 @@ const (
 	formatRefusal = "state of another format"
 )
 
-// TestUpgradeAndBack upgrades a flow that commits between checkpoints from a release that cannot, and goes back to
-// that release in the ways that the manual describes.
+// A roundTrip takes a job from the program of a release to today's, and back.
+type roundTrip func(u *upgrade, before, after string, isKilled bool)
+
+// TestUpgradeAndBack upgrades a flow that commits between checkpoints, from a release that cannot and from one that
+// can. It goes back to each release in the ways that the manual describes.
 func TestUpgradeAndBack(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	before, after := beforeLogs.build(t, dir, "served"), today.build(t, dir, "served")
-	for i, c := range []struct {
-		name     string
-		test     func(u *upgrade, before, after string, isKilled bool)
-		isKilled bool
+	after := today.build(t, dir, "served")
+	for _, r := range []struct {
+		version
+		port             int
+		process, cluster roundTrip
 	}{
-		{"process-stop", processAndBack, false},
-		{"process-kill", processAndBack, true},
-		{"cluster-stop", clusterAndBack, false},
-		{"cluster-kill", clusterAndBack, true},
+		{beforeLogs, 7840, processAndBack, clusterAndBack},
+		{sixthRelease, 7852, loggedProcessAndBack, loggedClusterAndBack},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		t.Run(string(r.version), func(t *testing.T) {
 			t.Parallel()
-			u := &upgrade{t: t, dir: t.TempDir(), port: 7840 + 3*i, counts: map[string]int{}}
-			u.feed()
-			c.test(u, before, after, c.isKilled)
-			u.checkOutput()
+			before := r.build(t, dir, "served")
+			for i, c := range []struct {
+				name     string
+				test     roundTrip
+				isKilled bool
+			}{
+				{"process-stop", r.process, false},
+				{"process-kill", r.process, true},
+				{"cluster-stop", r.cluster, false},
+				{"cluster-kill", r.cluster, true},
+			} {
+				t.Run(c.name, func(t *testing.T) {
+					t.Parallel()
+					u := &upgrade{t: t, dir: t.TempDir(), port: r.port + 3*i, counts: map[string]int{}}
+					u.feed()
+					c.test(u, before, after, c.isKilled)
+					u.checkOutput()
+				})
+			}
 		})
 	}
 }
 
+// startProcess starts the job as a single process, in place of the first node.
+func (u *upgrade) startProcess(path, interval string) *process {
+	u.nodes[0] = program{path: path, dir: u.dir, args: []string{
+		"-state", "state", "-in", "in", "-out", "out/running", "-parallelism", "2", "-http", u.address(0),
+		"-interval", interval, "-latency", "100ms",
+	}}.start(u.t)
+	return u.nodes[0]
+}
+
 func processAndBack(u *upgrade, before, after string, isKilled bool) {
 	t, state := u.t, filepath.Join(u.dir, "state")
-	start := func(path, interval string) *process {
-		return program{path: path, dir: u.dir, args: []string{
-			"-state", "state", "-in", "in", "-out", "out/running", "-parallelism", "2", "-http", u.address(0),
-			"-interval", interval, "-latency", "100ms",
-		}}.start(t)
-	}
-	u.nodes[0] = start(before, "200ms")
+	u.startProcess(before, "200ms")
 	u.awaitTotals(0)
 	u.nodes[0].terminate(t)
 
-	u.nodes[0] = start(after, "1h")
+	u.startProcess(after, "1h")
 	u.awaitCommits()
 	u.awaitTotals(0)
 	if isKilled {
@@ -68,7 +87,7 @@ func processAndBack(u *upgrade, before, after string, isKilled bool) {
 		requireCommits(t, state)
 		unsealed := filepath.Dir(glob(t, filepath.Join(state, "volume-*", "writing"))[0])
 		want := digests(t, u.dir)
-		if p := start(before, "200ms"); p.code(t) == 0 || !strings.Contains(p.said(), formatRefusal) {
+		if p := u.startProcess(before, "200ms"); p.code(t) == 0 || !strings.Contains(p.said(), formatRefusal) {
 			t.Fatalf("the release has not refused the log:\n%s", p.said())
 		}
 		got := digests(t, u.dir)
@@ -80,14 +99,14 @@ func processAndBack(u *upgrade, before, after string, isKilled bool) {
 				t.Errorf("the release has changed %s", path)
 			}
 		}
-		u.nodes[0] = start(after, "1h")
+		u.startProcess(after, "1h")
 		u.awaitTotals(0)
 	}
 	u.nodes[0].terminate(t)
 	u.requireNoLog("state", "after a clean stop")
 	u.checkOutput()
 
-	u.nodes[0] = start(before, "200ms")
+	u.startProcess(before, "200ms")
 	u.feedAllKeys()
 	u.awaitTotals(0)
 	u.nodes[0].terminate(t)
