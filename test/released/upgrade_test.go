@@ -50,7 +50,7 @@ func testUpgrade(t *testing.T, release version, port int) {
 	u.deleteSavepoint(0, "first")  // today's build asks the release
 	u.deleteSavepoint(2, "second") // and the other way round
 	if release == "bd19e093" {
-		u.awaitState(after, 2, "runs a release of Flyball that cannot do this; update it")
+		u.awaitState(after, 2, "runs a release of Flyball that cannot do this; upgrade it")
 		u.awaitState(after, 0, "whose release of Flyball shows neither records nor state")
 	}
 	u.replace(1, after)
