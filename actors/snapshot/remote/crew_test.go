@@ -145,10 +145,10 @@ func TestHostWithoutBucket(t *testing.T) {
 		return func(s blob.Store) blob.Store { return gated{s, func(context.Context) error { return err }} }
 	}
 	for why, reach := range map[string]func(blob.Store) blob.Store{
-		"access denied":           failing(operator.Permanent(errors.New("access denied"))),
-		"connection reset":        failing(errors.New("connection reset")),
-		"no answer":               func(s blob.Store) blob.Store { return gated{s, hang} },
-		"not the leader's bucket": func(blob.Store) blob.Store { return blobtest.NewMemory() },
+		"access denied":        failing(operator.Permanent(errors.New("access denied"))),
+		"connection reset":     failing(errors.New("connection reset")),
+		"no answer":            func(s blob.Store) blob.Store { return gated{s, hang} },
+		"that the leader uses": func(blob.Store) blob.Store { return blobtest.NewMemory() },
 		"deadline exceeded": func(blob.Store) blob.Store {
 			s := blobtest.NewMemory()
 			s.Before(func(ctx context.Context, _ blobtest.Op, _ string) error { return hang(ctx) })

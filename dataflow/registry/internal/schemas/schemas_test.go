@@ -65,7 +65,7 @@ func TestRegistryCannotBeUsed(t *testing.T) {
 		"certificate":    {registry.Server{URL: []string{encrypted.URL}}, true, "(CA)"},
 		"no address":     {registry.Server{}, true, "no address"},
 		"no file":        {registry.Server{URL: []string{closed.URL}, CA: "not/there.pem"}, true, "not/there.pem"},
-		"secret in URL":  {registry.Server{URL: []string{"http://me:swordfish@localhost"}}, true, "as User and"},
+		"secret in URL":  {registry.Server{URL: []string{"http://me:swordfish@localhost"}}, true, "as user and"},
 	} {
 		err := start(t, c.server)
 		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "swordfish") ||
