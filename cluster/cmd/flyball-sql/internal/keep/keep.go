@@ -40,8 +40,9 @@ type flags struct {
 
 // runHelp describes the flags of run that [keeper.setFlags] treats differently, and hides those that it always sets.
 var runHelp = map[string]string{
-	"job":   "name of the job that keeps the views (default " + defaultJob + ")",
-	"state": "directory for checkpoints, without standbys; by default they are in the database",
+	"job":           "name of the job that keeps the views (default " + defaultJob + ")",
+	"allow-repeats": "write output again after -from",
+	"state":         "directory for checkpoints, without standbys; by default they are in the database",
 	"interval": "time between checkpoints; if it is set without -latency, results are committed only at " +
 		"checkpoints (default " + defaultInterval + ")",
 	"latency": "goal: time from a write to results; paces commits (default " + defaultLatency +
