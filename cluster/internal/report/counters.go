@@ -20,17 +20,11 @@ const maxOtherCounters = 20
 func counterTotals(s stats.Job, isLeftOut bool) map[string]int64 {
 	totals := map[string]int64{}
 	for key, n := range s.Counters {
-		if n != 0 && s.IsLeftOut(key) == isLeftOut && (isLeftOut || !isInternal(key)) {
+		if n != 0 && s.IsLeftOut(key) == isLeftOut {
 			totals[key.Name] += n
 		}
 	}
 	return totals
-}
-
-// isInternal reports whether a counter measures the work of SQL's window functions, which matters only in the metrics.
-// The name of the step tells it from a user's counter of the same name.
-func isInternal(key stats.CounterKey) bool {
-	return key.Name == "scanned" && strings.Contains(key.Step, "/partition")
 }
 
 // leftOut returns the counters of left-out input that are not 0, with their values.

@@ -97,15 +97,6 @@ func TestSummary(t *testing.T) {
 	}
 }
 
-func TestSummaryOmitsWorkOfWindowFunctions(t *testing.T) {
-	s := stats.Job{Counters: map[stats.CounterKey]int64{
-		{Step: "ranks/partition", Name: "scanned"}: 1000, {Step: "tickets", Name: "scanned"}: 3,
-	}}
-	if got := Summary(s, "ended", time.Second); !strings.HasSuffix(got, "restarts, scanned 3") {
-		t.Errorf("got %q, want only the user's counter", got)
-	}
-}
-
 // TestCountersInSummary adds up the counters of several steps.
 func TestCountersInSummary(t *testing.T) {
 	s := stats.Job{Counters: map[stats.CounterKey]int64{
