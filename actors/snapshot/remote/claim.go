@@ -16,7 +16,7 @@ import (
 var (
 	// ErrFenced reports that another process or job owns the bucket now. It is [operator.Permanent].
 	ErrFenced = errors.New("another run of the flow has taken it over; let only one process or job keep its " +
-		"checkpoints there, or start all processes with -standby")
+		"checkpoints there. Outside a cluster, processes with -standby take turns")
 	// ErrContended reports that another run has claimed the bucket at the same time. A later generation may succeed.
 	ErrContended = errors.New("another run of the flow claims it at the same time")
 	// ErrVanished reports that objects of the writer have been deleted. The next claim uploads them again.
