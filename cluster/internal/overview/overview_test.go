@@ -159,7 +159,7 @@ func TestVerdicts(t *testing.T) {
 		s := newSample(2, 1)
 		c.change(s)
 		m := s.status()
-		ofViewer := strings.ReplaceAll(c.sentence, "the bucket", "the checkpoint store") // who does not get its URL
+		ofViewer := strings.ReplaceAll(c.sentence, "the bucket", "the checkpoint store") // viewers do not get the URL
 		for o, sentence := range map[*nodev1.Overview]string{Of(m): c.sentence, Of(Public(m)): ofViewer} {
 			var causes []string
 			for _, f := range o.Findings {

@@ -30,7 +30,7 @@ type watcher struct {
 	damage    error         // of the state, which ends the run
 	holdOff   time.Duration // before the next discard; it grows until the tables are live
 
-	previous *job // of the run that only new definitions have ended, or nil; the next run says only what differs
+	previous *job // the job before a change of definitions, or nil; its unchanged views are not announced again
 	reported string
 	notices  []string // the problems and warnings that have been reported
 }
