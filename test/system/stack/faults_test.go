@@ -359,6 +359,10 @@ func (w *world) strikeRoll(f words) bool {
 	if f.has("build") && w.rotten == nil { // a node that refuses a job for its damage would fail the trial
 		build++
 	}
+	retriesKillers := build != w.machines[0].build && len(w.killers) > 0 // a failed job is tried once under each build
+	if retriesKillers {
+		w.harm(w.machines...)
+	}
 	for i, m := range order {
 		p := m.process
 		m.build = build
@@ -377,6 +381,9 @@ func (w *world) strikeRoll(f words) bool {
 			return w.probe(m)
 		})
 		w.checkSpread()
+	}
+	if retriesKillers {
+		w.awaitConvictions()
 	}
 	return true
 }

@@ -32,7 +32,6 @@ func (w *world) strikeKiller(f words) bool {
 	w.killers = append(w.killers, j)
 	w.mu.Unlock()
 
-	began := time.Now()
 	w.request(func() {
 		w.insist(j, "submit", func(ctx context.Context, c client) error {
 			if w.judge.job(j.name) != nil {
@@ -42,18 +41,27 @@ func (w *world) strikeKiller(f words) bool {
 			return err
 		})
 	})
-	var record *nodev1.Job
-	if w.within(2*patience, func() error {
-		if record = w.judge.job(j.name).GetJob(); record == nil || record.State == nodev1.Job_STATE_RUNNING {
-			return errors.New("it runs")
-		}
-		return nil
-	}) != nil {
-		w.fail("killer", "job %s has not failed: %v", j.name, record)
-	}
-	w.say("job %s is over after %v: %s", j.name, time.Since(began), record.Reason)
-	w.demandProgress("killer", w.recoveryTime(), nil, never)
+	w.awaitConvictions()
 	return true
+}
+
+// awaitConvictions waits until each killer has failed under the nodes' build, and the other jobs go on.
+func (w *world) awaitConvictions() {
+	began, build := time.Now(), buildName(w.machines[0].build)
+	for _, j := range w.killers {
+		var record *nodev1.Job
+		if w.within(2*patience, func() error {
+			record = w.judge.job(j.name).GetJob()
+			if record.GetBuild() != build || record.State == nodev1.Job_STATE_RUNNING {
+				return errors.New("it runs, or has yet to")
+			}
+			return nil
+		}) != nil {
+			w.fail("killer", "job %s has not failed under %s: %v", j.name, build, record)
+		}
+		w.say("job %s is over after %v: %s", j.name, time.Since(began), record.Reason)
+	}
+	w.demandProgress("killer", w.recoveryTime(), nil, never)
 }
 
 // dieOf ends a process as the code of a job does, with a panic or with an exit. It returns when the process is dead.

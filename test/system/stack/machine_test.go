@@ -89,6 +89,8 @@ func (w *world) addMachine() *machine {
 	return m
 }
 
+func buildName(build int) string { return fmt.Sprint("build", build) }
+
 func (w *world) nextDir(m *machine) string {
 	m.lives++
 	return filepath.Join(w.dir, m.name, strconv.Itoa(m.lives))
@@ -146,7 +148,7 @@ func (w *world) start(m *machine) {
 		},
 		Dir: p.disk.dir, BuildFlow: w.flowBuilder(p), Log: slog.New(slog.NewTextHandler(voice{w.report, p}, nil)),
 		Simulation: &node.Simulation{
-			Build: fmt.Sprint("build", m.build), Skew: m.skew, Witness: witness{w.judge, p},
+			Build: buildName(m.build), Skew: m.skew, Witness: witness{w.judge, p},
 			Replicate: func(to string, c net.Conn) net.Conn { return w.replicate(p, to, c) },
 			FreeDisk: func() int64 {
 				if errors.Is(w.ailmentOf(m).err, syscall.ENOSPC) {
