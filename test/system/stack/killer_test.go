@@ -59,6 +59,8 @@ func (w *world) awaitConvictions() {
 		}) != nil {
 			w.fail("killer", "job %s has not failed under %s: %v", j.name, build, record)
 		}
+		w.judge.demand(record.GetFailure().GetKind() == "process", "killer",
+			"job %s has ended for another reason than its processes: %v", j.name, record)
 		w.say("job %s is over after %v: %s", j.name, time.Since(began), record.Reason)
 	}
 	w.demandProgress("killer", w.recoveryTime(), nil, never)
