@@ -139,18 +139,18 @@ func countByZone(some []*machine) map[string]int {
 // checkPlacement waits until a calm cluster has its votes and the copies of its state where the manual says.
 func (w *world) checkPlacement() {
 	w.demand("voters", "the right servers vote", w.checkVoters)
-	if w.rotten != nil && w.scrubs("state") && w.scrubs("replica") {
-		w.awaitCopies("damage heals", nil)
+	if w.rotten != nil && w.scrubPeriod("state") > 0 && w.scrubPeriod("replica") > 0 {
+		w.awaitCopies("damage heals", patience, nil)
 	} else {
-		w.awaitCopies("replicas", w.rotten)
+		w.awaitCopies("replicas", patience, w.rotten)
 	}
 }
 
 // awaitCopies waits until the state of all jobs has its copies, except on a machine that may be nil.
-func (w *world) awaitCopies(rule string, excused *machine) {
+func (w *world) awaitCopies(rule string, limit time.Duration, excused *machine) {
 	machines, zones := min(1+w.cluster.number("copies"), len(w.machines)), min(2, len(countByZone(w.machines)))
 	for _, j := range w.jobs {
-		w.demand(rule, "the state of job "+j.name+" has its copies", func() error {
+		err := w.within(limit, func() error {
 			c, err := w.takeCensus(j)
 			if excused != nil { // the damage may be in a manifest
 				err = nil
@@ -161,6 +161,10 @@ func (w *world) awaitCopies(rule string, excused *machine) {
 			}
 			return err
 		})
+		if err != nil {
+			w.fail(rule, "the state of job %s lacks copies after %v: %v", j.name, limit, err)
+		}
+		w.count("rule " + rule)
 	}
 }
 

@@ -19,6 +19,9 @@ import (
 	nodev1 "github.com/flyball-stream/flyball/proto/node/v1"
 )
 
+// repairTime is how long a calm cluster may take to replace a damaged copy that it has found.
+const repairTime = 20 * time.Second
+
 // strikeRot damages one copy of the state of a job while its node runs. Nothing tells the node.
 func (w *world) strikeRot(f words) bool {
 	j := w.jobOf(f)
@@ -61,8 +64,9 @@ func (w *world) strikeRot(f words) bool {
 			w.intact = other.machine
 		}
 	}
-	if w.scrubs(f.text("in")) && f.has("waits") && !f.has("stopped") { // later faults would send the replicas anew
-		w.awaitCopies("damage heals", nil)
+	// Later faults would send the replicas anew, and in time a reader other than the scrub meets the damage.
+	if period := w.scrubPeriod(f.text("in")); period > 0 && f.has("waits") && !f.has("stopped") {
+		w.awaitCopies("damage heals", 2*period+repairTime, nil)
 	}
 	return path != ""
 }
@@ -120,9 +124,10 @@ func (w *world) setRotten(m *machine) {
 	w.judge.excuseAll()
 }
 
-// scrubs reports whether nodes verify a part of their disks within the time of a story.
-func (w *world) scrubs(part string) bool {
-	return w.thresholds.has(map[string]string{"state": "snapshot.scrub-period", "replica": "replica.scrub-period"}[part])
+// scrubPeriod returns how often nodes verify a part of their disks, or 0 if not within the time of a story.
+func (w *world) scrubPeriod(part string) time.Duration {
+	name := map[string]string{"state": "snapshot.scrub-period", "replica": "replica.scrub-period"}[part]
+	return time.Duration(w.thresholds.number(name))
 }
 
 // checkSpread checks that no other machine has got the damage of the rotten one, and that each segment has a good copy.

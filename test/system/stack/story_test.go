@@ -244,6 +244,9 @@ func (s story) drawFault(r stream) fault {
 	if !needsInput(f.text("at")) && (staysIdle || r.IntN(100) < idlePercent[k.name]) {
 		f.words = append(f.words, "idle")
 	}
+	if k.name == "rot" && f.has("saved") && f.has("idle") && !f.has("waits") { // only a scrub finds such damage soon
+		f.words = append(f.words, "waits")
+	}
 	if len(s.jobs) > 1 {
 		f.words = append(f.words, fmt.Sprint("job=", target))
 	}
