@@ -96,7 +96,17 @@ func (s *sink) Start(ctx context.Context, site operator.Site) error {
 }
 
 // inspect matches the sink's fields with its table. Creation is the statement for a table that it has to create.
+//
+// A table is described by several queries, and a migration between them yields a table that never existed. So only a
+// second refusal counts.
 func (s *sink) inspect(ctx context.Context, c *conn) (e *encoder, creation string, err error) {
+	if e, creation, err = s.inspectOnce(ctx, c); operator.IsPermanent(err) {
+		return s.inspectOnce(ctx, c)
+	}
+	return e, creation, err
+}
+
+func (s *sink) inspectOnce(ctx context.Context, c *conn) (e *encoder, creation string, err error) {
 	server := c.server // the next connection may find another
 	t, err := c.describe(ctx, c, s.target.Table)
 	if err != nil {

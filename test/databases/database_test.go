@@ -99,7 +99,7 @@ var (
 	}
 	ofServers = map[string]func(*testing.T, *database){
 		"Engines": testEngines, "LostAnswer": testLostAnswer, "Rotation": testRotation, "Deadlock": testDeadlock,
-		"Prefix": testPrefix, "Packet": testPacket,
+		"Prefix": testPrefix, "Packet": testPacket, "DroppedInCheck": testDroppedInCheck,
 	}
 )
 

@@ -160,6 +160,32 @@ func testDropped(t *testing.T, d *database) {
 	j.await(d, allKept, "1|a 2|b 3|c")
 }
 
+// testDroppedInCheck drops a table after the sink has read its columns, and before it reads its indexes.
+func testDroppedInCheck(t *testing.T, d *database) {
+	d.exec(keptTable)
+	var isDropped atomic.Bool
+	p := proxy.Intercept(t, d.address, func(client, server net.Conn) {
+		for buffer := make([]byte, 1<<16); ; {
+			n, err := client.Read(buffer)
+			if bytes.Contains(buffer[:n], []byte("information_schema.statistics")) && !isDropped.Swap(true) {
+				if _, err := d.pool.Exec("DROP TABLE kept"); err != nil {
+					t.Error(err)
+				}
+			}
+			if _, failed := server.Write(buffer[:n]); err != nil || failed != nil {
+				return
+			}
+		}
+	})
+	in, to := new(feed[change[int, string]]), d.via(p.Address).Table("kept")
+	to.Create = true
+	in.add(set(1, "a"))
+	start(t, newState(t), keeping(in, to)).await(d, allKept, "1|a")
+	if !isDropped.Load() {
+		t.Error("the table was not dropped")
+	}
+}
+
 // testLoad checks that readers see the old rows or all new ones, although a load and a fill take many commits.
 func testLoad(t *testing.T, d *database) {
 	const n = 20_000
