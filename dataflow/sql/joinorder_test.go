@@ -178,6 +178,19 @@ func TestOrderOfJoinsKeepsKeys(t *testing.T) {
 	}
 }
 
+// Planner 3 finds that this query has at most one row, which needs no key. Its sink still does.
+func TestOrderOfJoinsKeepsKeyOfOneRow(t *testing.T) {
+	t.Parallel()
+	const query = `SELECT x.id, y.b FROM t1 x LEFT JOIN (SELECT b, min(a) a FROM t2 GROUP BY b) y ON y.a = x.id
+		JOIN (SELECT 2 b) z ON z.b = y.b`
+	w := newWorld(t)
+	_, err := w.build(thirdPlanner + drawnSchema + drawnSinkOf(1, "q", query))
+	w.must(err)
+	if got, want := w.tables["q"].Key, []int{0}; !slices.Equal(got, want) {
+		t.Errorf("got the key %v, want %v", got, want)
+	}
+}
+
 func TestAdviceOfNewerPlanner(t *testing.T) {
 	t.Parallel()
 	const outwards = "line JOIN orders ON o = l_o JOIN customer ON c = o_c"

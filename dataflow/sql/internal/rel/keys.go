@@ -26,18 +26,21 @@ func IsUnique(n *Node, all []*expr.Expr) bool {
 // columns. The key is empty if there is at most one row.
 //
 // Another order of joins allows other proofs. A sink needs a column as its key, so KeyOf tries the written order if
-// the optimized one yields none.
+// the optimized one yields none: first that of the query, and then also that of its views.
 func KeyOf(q Query) (key []int, ok bool) {
-	if key, ok = keyOf(q.Node, q.Exprs); key == nil && q.written != nil {
-		if key, _ := keyOf(q.written, q.Exprs); key != nil {
+	if key, ok = new(prover).keyOf(q.Node, q.Exprs); key != nil || q.written == nil {
+		return key, ok
+	}
+	for _, p := range []*prover{{}, {isLiteral: true}} {
+		if key, _ := p.keyOf(q.written, q.Exprs); key != nil {
 			return key, true
 		}
 	}
-	return key, ok
+	return nil, ok
 }
 
-func keyOf(n *Node, output []*expr.Expr) (key []int, ok bool) {
-	f := new(prover).factsOf(n)
+func (p *prover) keyOf(n *Node, output []*expr.Expr) (key []int, ok bool) {
+	f := p.factsOf(n)
 	kept := f.attributesOf(output)
 	if !f.isKey(kept) {
 		return nil, false
