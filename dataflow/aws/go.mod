@@ -10,7 +10,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/feature/rds/auth v1.7.27
 	github.com/aws/aws-sdk-go-v2/service/sts v1.57.9
 	github.com/aws/smithy-go v1.35.0
-	github.com/flyball-stream/flyball v0.0.0-20270110004850-131de8d356ee
+	github.com/flyball-stream/flyball v0.0.0-20270110103445-63223c000486
 )
 
 require (

@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/eclipse/paho.golang v0.24.0
-	github.com/flyball-stream/flyball v0.0.0-20270110004850-131de8d356ee
+	github.com/flyball-stream/flyball v0.0.0-20270110103445-63223c000486
 	github.com/rabbitmq/amqp091-go v1.17.0
 	github.com/redis/go-redis/v9 v9.24.1
 )

@@ -5,7 +5,7 @@ go 1.27.0
 require (
 	filippo.io/age v1.4.0
 	github.com/cespare/xxhash/v2 v2.3.0
-	github.com/flyball-stream/flyball v0.0.0-20270110004850-131de8d356ee
+	github.com/flyball-stream/flyball v0.0.0-20270110103445-63223c000486
 	github.com/tinylib/msgp v1.6.5
 	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kadm v1.20.1

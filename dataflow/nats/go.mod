@@ -3,7 +3,7 @@ module github.com/flyball-stream/flyball/dataflow/nats
 go 1.27.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270110004850-131de8d356ee
+	github.com/flyball-stream/flyball v0.0.0-20270110103445-63223c000486
 	github.com/nats-io/nats.go v1.56.0
 	github.com/nats-io/nkeys v0.5.1
 )

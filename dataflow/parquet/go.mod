@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/cespare/xxhash/v2 v2.3.0
-	github.com/flyball-stream/flyball v0.0.0-20270110004850-131de8d356ee
+	github.com/flyball-stream/flyball v0.0.0-20270110103445-63223c000486
 	github.com/google/flatbuffers v26.12.11+incompatible
 	github.com/klauspost/compress v1.21.1
 	github.com/parquet-go/parquet-go v0.34.2

@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/bufbuild/protocompile v0.14.1
-	github.com/flyball-stream/flyball v0.0.0-20270110004850-131de8d356ee
+	github.com/flyball-stream/flyball v0.0.0-20270110103445-63223c000486
 	github.com/jhump/protoreflect/v2 v2.0.1
 	github.com/twmb/avro v1.12.1
 	github.com/twmb/franz-go/pkg/sr v1.9.0

@@ -4,7 +4,7 @@ go 1.27.0
 
 require (
 	github.com/cockroachdb/apd/v3 v3.2.3
-	github.com/flyball-stream/flyball v0.0.0-20270110004850-131de8d356ee
+	github.com/flyball-stream/flyball v0.0.0-20270110103445-63223c000486
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/sqlc-dev/oliphant v0.2.1
 	google.golang.org/protobuf v1.36.12
