@@ -3,16 +3,16 @@ module github.com/flyball-stream/flyball/cluster/cmd/flyball-sql
 go 1.27.0
 
 require (
-	github.com/flyball-stream/flyball v0.0.0-20270110011215-dfc0c5e337f8
-	github.com/flyball-stream/flyball/dataflow/aws v0.0.0-20270110011215-dfc0c5e337f8
-	github.com/flyball-stream/flyball/dataflow/brokers v0.0.0-20270110011215-dfc0c5e337f8
-	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270110011215-dfc0c5e337f8
-	github.com/flyball-stream/flyball/dataflow/nats v0.0.0-20270110011215-dfc0c5e337f8
-	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270110011215-dfc0c5e337f8
-	github.com/flyball-stream/flyball/dataflow/parquet v0.0.0-20270110011215-dfc0c5e337f8
-	github.com/flyball-stream/flyball/dataflow/postgres v0.0.0-20270110011215-dfc0c5e337f8
-	github.com/flyball-stream/flyball/dataflow/registry v0.0.0-20270110011215-dfc0c5e337f8
-	github.com/flyball-stream/flyball/dataflow/sql v0.0.0-20270110011215-dfc0c5e337f8
+	github.com/flyball-stream/flyball v0.0.0-20270110103506-f69aa32028fe
+	github.com/flyball-stream/flyball/dataflow/aws v0.0.0-20270110103506-f69aa32028fe
+	github.com/flyball-stream/flyball/dataflow/brokers v0.0.0-20270110103506-f69aa32028fe
+	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270110103506-f69aa32028fe
+	github.com/flyball-stream/flyball/dataflow/nats v0.0.0-20270110103506-f69aa32028fe
+	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270110103506-f69aa32028fe
+	github.com/flyball-stream/flyball/dataflow/parquet v0.0.0-20270110103506-f69aa32028fe
+	github.com/flyball-stream/flyball/dataflow/postgres v0.0.0-20270110103506-f69aa32028fe
+	github.com/flyball-stream/flyball/dataflow/registry v0.0.0-20270110103506-f69aa32028fe
+	github.com/flyball-stream/flyball/dataflow/sql v0.0.0-20270110103506-f69aa32028fe
 	github.com/go-sql-driver/mysql v1.11.0
 	github.com/jackc/pgx/v5 v5.14.1
 	github.com/minio/minio-go/v7 v7.4.1

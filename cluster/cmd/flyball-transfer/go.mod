@@ -5,10 +5,10 @@ go 1.27.0
 require (
 	github.com/cespare/xxhash/v2 v2.3.0
 	github.com/dustin/go-humanize v1.1.0
-	github.com/flyball-stream/flyball v0.0.0-20270110011215-dfc0c5e337f8
-	github.com/flyball-stream/flyball/dataflow/aws v0.0.0-20270110011215-dfc0c5e337f8
-	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270110011215-dfc0c5e337f8
-	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270110011215-dfc0c5e337f8
+	github.com/flyball-stream/flyball v0.0.0-20270110103506-f69aa32028fe
+	github.com/flyball-stream/flyball/dataflow/aws v0.0.0-20270110103506-f69aa32028fe
+	github.com/flyball-stream/flyball/dataflow/kafka v0.0.0-20270110103506-f69aa32028fe
+	github.com/flyball-stream/flyball/dataflow/objects v0.0.0-20270110103506-f69aa32028fe
 	github.com/minio/minio-go/v7 v7.4.1
 	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
