@@ -26,7 +26,7 @@ func IsUnique(n *Node, all []*expr.Expr) bool {
 // columns. The key is empty if there is at most one row.
 //
 // Another order of joins allows other proofs. A sink needs a column as its key, so KeyOf tries the written order if
-// the optimized one yields none: first that of the query, and then also that of its views.
+// the optimized one yields none. It reads views first as optimized, and then as written.
 func KeyOf(q Query) (key []int, ok bool) {
 	if key, ok = new(prover).keyOf(q.Node, q.Exprs); key != nil || q.written == nil {
 		return key, ok
