@@ -64,7 +64,8 @@ func (w *world) strikeRot(f words) bool {
 			w.intact = other.machine
 		}
 	}
-	// Later faults would send the replicas anew, and in time a reader other than the scrub meets the damage.
+	// Check now and with a short limit, so that only the scrub can have found the damage. A later fault copies the
+	// replicas again, and other reads find the damage eventually.
 	if period := w.scrubPeriod(f.text("in")); period > 0 && f.has("waits") && !f.has("stopped") {
 		w.awaitCopies("damage heals", 2*period+repairTime, nil)
 	}
